@@ -1,9 +1,11 @@
 // One story on three nodes that begin without sessions, by keyboard. See tests/lab/scenarios/lab_web_iscsi.py.
+import { submit } from './forms';
 import { checkThemes, checkView, control, expect, test } from './harness';
 import { choose, press, type } from './keyboard';
 import { button, field, gone, link, problems, region, row, see } from './locate';
 
 const DISK = 'vm-100-disk-0.qcow2';
+const GUESTS = '/etc/pve/nodes/n1/qemu-server';
 const on = (node: number, script: string) => control<string>('on', node, script);
 
 test('from a portal to a shared storage with thin disks', async ({ page }) => {
@@ -25,7 +27,11 @@ test('from a portal to a shared storage with thin disks', async ({ page }) => {
   await press(button(page, 'Next'));
   await press(button(page, 'Add ibm'));
   await see(row(page, 'ibm'), 'all 3');
-  expect(await on(3, 'cat /etc/pve/storage.cfg')).toMatch(/thin 1/);
+  const config = await on(3, 'cat /etc/pve/storage.cfg');
+  expect(config).toMatch(/thin 1/);
+  const [, target, wwid] = /base (\S+):0\.0\.\d+\.scsi-(\w+b00001)/.exec(config) ?? [];
+  expect(await on(1, `! pvesm remove ${target} 2>&1`)).toContain('ibm');
+  expect(await on(1, `! pvesm vg reduce ibm ${wwid} 2>&1`)).toContain("is the base of storage 'ibm'");
 });
 
 test('Add, LVM leads to an empty LUN, and asks about snapshots', async ({ page }) => {
@@ -67,7 +73,6 @@ test('a thin disk has a tree of snapshots', async ({ page }) => {
   await see(page, /2\d GiB more than it has/);
   await page.setViewportSize({ width: 1280, height: 1000 });
   await checkView(page, 'thin');
-  await checkThemes(page, 'thin');
 });
 
 test('a thin disk returns its space', async ({ page }) => {
@@ -82,6 +87,30 @@ test('a thin disk returns its space', async ({ page }) => {
   await press(button(dialog, 'Reclaim space'));
   await gone(dialog);
   expect(await allocated()).toBeLessThan(before);
+});
+
+test('a guest has snapshots of all its disks', async ({ page }) => {
+  const disks = ['vm-300-disk-0.qcow2', 'vm-300-disk-1.qcow2'];
+  for (const [slot, disk] of disks.entries())
+    await on(
+      1,
+      `pvesm alloc ibm 300 ${disk} 1G && mkdir -p ${GUESTS} && echo 'scsi${slot}: ibm:${disk}' >> ${GUESTS}/300.conf`,
+    );
+  await on(1, `pvesm snapshot add ibm:${disks[0]} single`);
+  await page.goto('/guests');
+  await press(button(page, /^Details of .*300/));
+  await see(page, 'Only some disks have this snapshot');
+  expect(await button(page, 'Roll back: single').isDisabled()).toBe(true);
+  await choose(button(page, /^Actions for .*300/), 'Take snapshot');
+  await submit(page, { Name: 'both' });
+  expect(await on(1, `pvesm snapshot list ibm:${disks[1]}`)).toContain('both');
+  await press(button(page, 'Roll back: both'));
+  await submit(page);
+  await checkThemes(page, 'guest-snapshots');
+  await press(button(page, 'Remove: both'));
+  await submit(page);
+  await gone(button(page, 'Remove: both'));
+  expect(await on(1, `pvesm snapshot list ibm:${disks[1]}`)).not.toContain('both');
 });
 
 test('a storage shows the lost paths of its LUN', async ({ page }) => {

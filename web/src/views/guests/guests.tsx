@@ -1,6 +1,7 @@
 import { Link } from 'wouter';
 import { ApiError, path, request, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
 import { type Column, DataTable } from '../../parts/data-table';
@@ -19,13 +20,14 @@ import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
 import { Disks, disksOf, storageOf } from './disks';
 import { Migrate } from './migrate';
-import { type Guest, labelOf, useGuests } from './queries';
+import { aclPathOf, type Guest, labelOf, useGuests } from './queries';
+import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
 import { t } from './texts';
 
 function GuestState({ guest: { running, state = 'running', problem } }: { guest: Guest }) {
   if (!running)
     return (
-      <StateText state="off" why={problem}>
+      <StateText state="off" why={reasonText(problem)}>
         {t('stopped')}
       </StateText>
     );
@@ -38,7 +40,7 @@ function GuestState({ guest: { running, state = 'running', problem } }: { guest:
       </StateText>
     );
   return (
-    <StateText state={problem ? 'warning' : 'ok'} why={problem}>
+    <StateText state={problem ? 'warning' : 'ok'} why={reasonText(problem)}>
       {t('running')}
     </StateText>
   );
@@ -82,7 +84,10 @@ const resumeForm = ({ node }: Guest): FormSpec => ({
     const paused = await request<Schema<'PausedGuest'>[]>('POST', path`/nodes/${node}/guests/resume`);
     const waiting = paused.filter(({ state }) => state === 'waiting');
     if (waiting.length > 0)
-      throw new ApiError(500, waiting.map(({ guest, reason }) => `${guest}: ${reason}`).join('\n'));
+      throw new ApiError(
+        500,
+        waiting.map(({ guest, reason }) => `${guest}: ${reasonText(reason)}`).join('\n'),
+      );
   },
 });
 
@@ -109,11 +114,14 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
   const actions = (guest: Guest): Action[] => [
     {
       label: `${t('migrate')}…`,
-      obstacle:
-        alone ?? obstacle({ privilege: 'VM.Migrate', path: guest.vmid ? `/vms/${guest.vmid}` : '/vms' }),
+      obstacle: alone ?? obstacle({ privilege: 'VM.Migrate', path: aclPathOf(guest) }),
       run: () =>
         openDialog((onClose) => <Migrate guest={guest} isUnderHa={isUnderHa(guest)} onClose={onClose} />),
     },
+    formAction(
+      guest.owner === 'pve' ? t('snapshotInPve') : obstacle(snapshotNeed(guest)),
+      snapshotForm(guest),
+    ),
     ...(isUnderHa(guest)
       ? []
       : [
@@ -144,7 +152,14 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
         rowKey={({ node, id }) => `${node}/${id}`}
         rowName={labelOf}
         actions={actions}
-        details={(guest) => disksOf(guest).length > 0 && <Disks guest={guest} />}
+        details={(guest) =>
+          disksOf(guest).length > 0 && (
+            <div className="stack">
+              <Disks guest={guest} />
+              {guest.owner !== 'pve' && <Snapshots guest={guest} />}
+            </div>
+          )
+        }
         openKey={open}
         onOpen={setOpen}
         empty={<NoMatch title={m('noMatch')} />}

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ErrorNote, Loaded } from '../../parts/feedback';
 import { bandwidthField, FormDialog, inKibibytes, m } from '../../parts/manage';
@@ -29,7 +30,7 @@ const DiskChecks = ({ guest, target }: { guest: string; target: string }) => (
                 ? diskText('possible', { target })
                 : code && diskText.has(code)
                   ? diskText(code, { target })
-                  : reason}
+                  : reasonText(reason)}
             </StateText>
           </li>
         ))}
@@ -55,7 +56,7 @@ export function Migrate({
   const refusalOf = (node: string) =>
     data?.allowed_nodes.includes(node)
       ? undefined
-      : (data?.not_allowed_nodes[node]?.reason ?? (error ? word('unknown') : t('checking')));
+      : (reasonText(data?.not_allowed_nodes[node]?.reason) ?? (error ? word('unknown') : t('checking')));
   const intro = (
     <>
       <p>

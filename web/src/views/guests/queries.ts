@@ -31,3 +31,6 @@ export function useGuests() {
       .filter(({ online, error }) => !online || error),
   };
 }
+
+/** Where its privileges are given. */
+export const aclPathOf = ({ vmid }: Guest) => (vmid ? `/vms/${vmid}` : '/vms');

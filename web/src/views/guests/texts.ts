@@ -2,6 +2,43 @@ import { catalogue } from '../../i18n';
 
 export const t = catalogue({
   summary: ['{n} of {all} running', '{n} von {all} laufen', '{n}/{all} 运行中', 'працює {n} з {all}'],
+  snapshotHelp: [
+    'The snapshot has all writable disks of {name}.',
+    'Der Snapshot umfasst alle beschreibbaren Disks von {name}.',
+    '快照包含 {name} 的所有可写磁盘。',
+    'Знімок охоплює всі доступні для запису диски {name}.',
+  ],
+  liveSnapshotHelp: [
+    'The snapshot has all writable disks of {name} at one instant, as after a power cut. Memory is not saved. While the guest runs, its disks must be qcow2 volumes on LVM.',
+    'Der Snapshot hält alle beschreibbaren Disks von {name} zugleich fest, wie nach einem Stromausfall. Der Arbeitsspeicher wird nicht gesichert. Solange der Gast läuft, müssen seine Disks qcow2-Volumes auf LVM sein.',
+    '快照保存 {name} 所有可写磁盘在同一时刻的状态，如同断电之后。不保存内存。客户机运行时，其磁盘必须是 LVM 上的 qcow2 卷。',
+    'Знімок фіксує всі доступні для запису диски {name} одночасно, як після вимкнення живлення. Пам’ять не зберігається. Поки машина працює, її диски мають бути томами qcow2 на LVM.',
+  ],
+  rollBackHelp: [
+    'All that {name} has written to its disks since {since} is lost.',
+    'Alles, was {name} seit {since} auf seine Disks geschrieben hat, geht verloren.',
+    '{name} 自 {since} 以来写入磁盘的所有数据都将丢失。',
+    'Усе, що {name} записала на диски після {since}, буде втрачено.',
+  ],
+  removeSnapshotHelp: [
+    'It is removed from all disks of {name}. Their present data stays.',
+    'Er wird von allen Disks von {name} entfernt. Ihre jetzigen Daten bleiben.',
+    '将从 {name} 的所有磁盘上移除该快照。当前数据保持不变。',
+    'Його буде вилучено з усіх дисків {name}. Поточні дані залишаться.',
+  ],
+  notOnAllDisks: [
+    'Only some disks have this snapshot',
+    'Nur einige Disks haben diesen Snapshot',
+    '只有部分磁盘有此快照',
+    'Цей знімок є лише на деяких дисках',
+  ],
+  stopFirst: ['Stop the guest first', 'Zuerst den Gast stoppen', '请先停止客户机', 'Спершу зупиніть машину'],
+  snapshotInPve: [
+    'Take it in Proxmox VE',
+    'In Proxmox VE erstellen',
+    '请在 Proxmox VE 中创建',
+    'Створіть його в Proxmox VE',
+  ],
   none: ['No guests', 'Keine Gäste', '没有客户机', 'Гостьових машин немає'],
   noneHelp: [
     'Guests of libvirt, Proxmox VE and QEMU show up here. storaged does not create them.',

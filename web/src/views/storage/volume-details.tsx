@@ -1,18 +1,17 @@
 import { useState } from 'react';
 import { useApi } from '../../api';
 import type { Snapshot, Volume } from '../../api/types';
-import { dateTime, size } from '../../i18n/format';
+import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
-import { ActionButton } from '../../parts/actions';
 import { QueryError } from '../../parts/feedback';
 import { shortName } from '../storages/names';
 import { Holders } from './holders';
 import { useOnRemoval } from './removal';
 import { isDiskContent, type Site, supports } from './site';
 import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
+import { SnapshotTree } from './snapshot-tree';
 import { t } from './texts';
 import { THIN_FIGURES } from './thin';
-import { flattenTree, NOW, withNow } from './tree';
 import { tellUse, useUses } from './uses';
 import { guestsObstacle } from './volume-actions';
 import { Clone } from './volume-dialogs';
@@ -22,19 +21,11 @@ interface Props {
   volume: Volume;
 }
 
-const MAX_INDENT = 6;
-
-const indent = (depth: number) => ({
-  className: depth > 0 ? 'is-child' : undefined,
-  style: { marginInlineStart: `${Math.min(depth, MAX_INDENT) * 1.2}rem` },
-});
-
-function SnapshotTree({ site, volume }: Props) {
+function Snapshots({ site, volume }: Props) {
   const { data = [], error } = useApi<Snapshot[]>(`${site.route}/snapshot`, { volume: volume.volid });
   const [open, setOpen] = useState<{ Form: typeof RollBack; snapshot: Snapshot }>();
   const denied = site.obstacle('Datastore.Allocate');
   const uses = useUses(site);
-  const tree = flattenTree(withNow(data, !!volume.space));
   useOnRemoval(site, [volume], () => setOpen(undefined));
   const actions = [
     { label: t('rollBack'), Form: RollBack, obstacle: guestsObstacle(site, volume, uses, 'rollback') },
@@ -50,42 +41,21 @@ function SnapshotTree({ site, volume }: Props) {
   return (
     <>
       <QueryError error={error} />
-      <ol className="tree" aria-label={t('snapshotsOf', { name: shortName(volume) })}>
-        {tree.map(({ snapshot, depth }) =>
-          snapshot.name === NOW ? (
-            <li key={NOW} aria-level={depth + 1}>
-              <span {...indent(depth)}>{t('now')}</span>
-            </li>
-          ) : (
-            <li key={snapshot.name} aria-level={depth + 1}>
-              <b {...indent(depth)}>{snapshot.name}</b>
-              <span className="dim">
-                <time>{!!snapshot.ctime && dateTime(snapshot.ctime)}</time>
-                {snapshot.space && `, ${size(snapshot.space.allocated)}`}
-                {!!snapshot.deleting && <small>{t('halfRemoved')}</small>}
-              </span>
-              <span className="inline">
-                {actions.map(({ label, Form, obstacle }) => (
-                  <ActionButton
-                    key={label}
-                    variant="link"
-                    isInline
-                    aria-label={`${label}: ${snapshot.name}`}
-                    obstacle={
-                      denied ??
-                      obstacle ??
-                      (snapshot.deleting && Form !== RemoveSnapshot ? t('halfRemoved') : undefined)
-                    }
-                    onClick={() => setOpen({ Form, snapshot })}
-                  >
-                    {label}
-                  </ActionButton>
-                ))}
-              </span>
-            </li>
-          ),
-        )}
-      </ol>
+      <SnapshotTree
+        name={shortName(volume)}
+        snapshots={data}
+        tellsCurrent={!!volume.space}
+        actions={(snapshot) =>
+          actions.map(({ label, Form, obstacle }) => ({
+            label,
+            obstacle:
+              denied ??
+              obstacle ??
+              (snapshot.deleting && Form !== RemoveSnapshot ? t('halfRemoved') : undefined),
+            run: () => setOpen({ Form, snapshot }),
+          }))
+        }
+      />
       {open && (
         <open.Form site={site} volume={volume} snapshot={open.snapshot} onClose={() => setOpen(undefined)} />
       )}
@@ -108,7 +78,7 @@ export function VolumeDetails({ site, volume }: Props) {
   const hasSnapshots = supports(site, volume, 'snapshot') || supports(site, volume, 'copy', 'snap');
   return (
     <div className="stack">
-      {site.isWorking && hasSnapshots && <SnapshotTree site={site} volume={volume} />}
+      {site.isWorking && hasSnapshots && <Snapshots site={site} volume={volume} />}
       <dl className="facts">
         {facts.map(
           ([label, value]) =>
