@@ -20,7 +20,7 @@ from webscene import DISKS, WEB_ARGS, Scene, fill
 
 @needs_browser
 @needs_root()
-class Content(Scene, DaemonTest):
+class Stage(Scene, DaemonTest):
     daemon_args = WEB_ARGS
     daemon_env = {"no_proxy": "127.0.0.1"}
 
@@ -41,16 +41,6 @@ class Content(Scene, DaemonTest):
 
     def do_back_up(self, day):
         self.do_fill(f"fast/dump/vzdump-qemu-104-2026_01_{day:02}-02_00_00.vma.zst", 2)
-
-    @needs_program("qemu-system-x86_64")
-    def test_content(self):
-        erp, build, _, _ = (self.d.alloc("fast", vmid, size="16M", format="qcow2") for vmid in (104, 117, 117, 117))
-        write_conf(self.d, 104, f"name: erp\nvirtio0: {erp}\n")
-        write_conf(self.d, 117, f"name: build\nscsi0: {build}\n")
-        QemuGuest(self, self.d, 104, [self.d.path(erp)]).qmp("stop")
-        for day in range(1, 8):
-            self.do_back_up(day)
-        self.play("content")
 
     def do_link(self, megabits, round_trip_ms):
         self.link.bytes_per_second, self.link.round_trip = megabits * 125_000, round_trip_ms / 1000
@@ -74,13 +64,7 @@ class Content(Scene, DaemonTest):
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}"
 
-    @needs_program("curl")
-    def test_uploads(self):
-        self.disk("files", "2G")
-        self.link = SlowLink(self, 8006)
-        self.play("uploads", url=self.link.url)
-
-    def test_many_snapshots(self):
+    def do_make_many_snapshots(self):
         image = Path(self.tmp, "image")
         run("qemu-img", "create", "-f", "qcow2", "-o", "cluster_size=512", image, "1M")
         for name in ("installed", "updated"):
@@ -91,6 +75,26 @@ class Content(Scene, DaemonTest):
             write_conf(self.d, vmid, "".join(f"scsi{slot}: fast:{name}\n" for slot, name in enumerate(names)))
             for name in names:
                 Path(DISKS, "fast/images", name).write_bytes(image.read_bytes())
+
+
+class Content(Stage):
+    @needs_program("qemu-system-x86_64")
+    def test_content(self):
+        erp, build, _, _ = (self.d.alloc("fast", vmid, size="16M", format="qcow2") for vmid in (104, 117, 117, 117))
+        write_conf(self.d, 104, f"name: erp\nvirtio0: {erp}\n")
+        write_conf(self.d, 117, f"name: build\nscsi0: {build}\n")
+        QemuGuest(self, self.d, 104, [self.d.path(erp)]).qmp("stop")
+        for day in range(1, 8):
+            self.do_back_up(day)
+        self.play("content")
+
+    def test_uploads(self):
+        self.disk("files", "2G")
+        self.link = SlowLink(self, 8006)
+        self.play("uploads", url=self.link.url)
+
+    def test_many_snapshots(self):
+        self.do_make_many_snapshots()
         self.play("many-snapshots")
 
 

@@ -1,11 +1,8 @@
 // The browser reaches the daemon over a link that the tests slow down. See tests/web/test_content.py.
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
 import type { Page } from 'playwright-core';
 import type { UnfinishedUpload } from '../src/api/types';
-import { setting } from './control';
 import { checkThemes, control, expect, test } from './harness';
 import { press, type } from './keyboard';
 import { button, field, gone, row, see } from './locate';
@@ -111,48 +108,15 @@ test('the node fetches a URL', async ({ page }) => {
   expect(await control('is_stored', file, 'net.iso')).toBe(true);
 });
 
-async function secondsOfCurl(page: Page, file: string) {
-  const [cookie] = await page.context().cookies();
-  const { stdout } = await promisify(execFile)('curl', [
-    ...'-skf --noproxy * -o /dev/null -w %{time_total} -F content=iso -F sync=1'.split(' '),
-    ...['-b', `PVEAuthCookie=${cookie?.value}`, '-F', `filename=@${file}`],
-    `${setting('URL')}/api2/json/nodes/n1/storage/fast/upload`,
-  ]);
-  return Number(stdout);
-}
-
-/** From the first request after the click until the file is a volume. */
-async function secondsOfPage(page: Page, file: string) {
+// speed.test.ts compares it with curl.
+test('a file goes in one request, so that a long round trip costs nothing', async ({ page }) => {
+  const file = await makeFile('far.iso', 70);
+  const sent: string[] = [];
+  await control('link', 1000, 40);
   await begin(page, file);
-  const [first, last] = await Promise.all([
-    page.waitForRequest(/partial\?/),
-    page.waitForResponse(/partial-rest/),
-    submit(page),
-  ]);
-  await gone(page.getByRole('list', { name: 'Upload' }));
-  expect(last.ok()).toBe(true);
-  const { startTime, responseStart } = last.request().timing();
-  return (startTime + responseStart - first.timing().startTime) / 1000;
-}
-
-/** For 1000, Chromium needs a processor of its own. A file of as many MiB takes 8 s. */
-const MEGABITS = Number(process.env.STORAGED_WEB_MEGABITS ?? 200);
-
-for (const roundTrip of [0, 40]) {
-  test(`it has 0.8 times the speed of curl, with ${MEGABITS} Mbit/s and a round trip of ${roundTrip} ms`, async ({
-    page,
-  }) => {
-    const file = await makeFile('speed.iso', MEGABITS);
-    await control('link', MEGABITS, roundTrip);
-    let ratio = 0;
-    // Other work on the machine can spoil a try.
-    for (let tries = 0; tries < 3 && ratio < 0.8; tries++) {
-      const [curl, browser] = [await secondsOfCurl(page, file), await secondsOfPage(page, file)];
-      console.log(
-        `curl ${Math.round(MEGABITS / curl)} MiB/s, the page ${Math.round(MEGABITS / browser)} MiB/s`,
-      );
-      ratio = curl / browser;
-    }
-    expect(ratio).toBeGreaterThanOrEqual(0.8);
-  });
-}
+  page.on('request', (request) => request.method() !== 'GET' && sent.push(request.url()));
+  await submit(page);
+  await row(page, 'far.iso').waitFor();
+  expect(sent).toHaveLength(1);
+  expect(await control('is_stored', file, 'far.iso')).toBe(true);
+});
