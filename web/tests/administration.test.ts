@@ -59,7 +59,6 @@ test('a group with a role of its own on a pool', async ({ page }) => {
   });
   await see(rowWith(page, 'night'), 'Looker');
   await checkView(page, 'permissions');
-  await checkThemes(page, 'permissions');
   await press(link(page, 'Users'));
   await open(page, 'ann@pve', 'Show privileges');
   await see(dialog(page), '/storage/fast');

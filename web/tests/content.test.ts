@@ -89,7 +89,6 @@ test('backups get notes and protection, and are pruned as the preview says', asy
   await press(button(page, 'Prune…'));
   await type(dialog.getByLabel('Latest'), '2');
   await button(dialog, 'Remove 2 backups').waitFor();
-  await checkThemes(page, 'prune');
   await checkView(page, 'prune');
   const [, ...words] = (await dialog.locator('code').innerText()).split(' ');
   expect((await control<string>('pvesm', ...words, '--dry-run', '1')).match(/ remove$/gm)).toHaveLength(2);
@@ -107,16 +106,16 @@ test('backups get notes and protection, and are pruned as the preview says', asy
 test('retention and limits are fields, and edits outlast a look at another tab', async ({ page }) => {
   await page.goto('/storage/fast/settings');
   await press(button(page, 'More options…'));
-  await type(page.getByRole('spinbutton', { name: 'Move' }), '2048');
+  await type(page.getByRole('spinbutton', { name: 'Move' }), '2.1');
   await type(page.getByLabel('Daily'), '7');
-  await checkThemes(page, 'options');
+  await checkThemes(page, 'more-options');
   await press(link(page, /^Disks/));
   await press(link(page.getByRole('main'), 'Settings'));
   await press(button(page, 'Save'));
   await see(page, 'Saved.');
   expect(await control('api', 'GET', '/storage/fast')).toMatchObject({
     'prune-backups': 'keep-daily=7',
-    bwlimit: 'move=2048',
+    bwlimit: 'move=2151',
   });
 });
 

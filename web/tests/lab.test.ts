@@ -71,6 +71,7 @@ test('upload, take a snapshot and roll back', async ({ page }) => {
   await expect.poll(() => on(3, 'cat /mnt/pve/filer/template/iso/tools.iso')).toBe('from the browser');
 
   await on(1, `pvesm alloc filer 100 '' 8M --format qcow2 && qemu-io -c 'write -P 1 0 4k' ${DISK_FILE}`);
+  await press(link(page, /^Disks/));
   await choose(button(page, /Actions for vm-100-disk-0/), 'Take snapshot');
   await type(field(dialog, 'Name'), 'before\n');
   await gone(dialog);

@@ -31,9 +31,9 @@ test('a slow move is followed and stopped', async ({ page }) => {
   await page.goto('/storage/fast');
   await choose(page, 'vm-102-disk-0.qcow2', 'Move');
   await target(page, 'large').check();
-  await field(page, 'Bandwidth limit (KiB/s)').fill('slow');
+  await field(page, 'Bandwidth limit (MiB/s)').fill('slow');
   await button(page, 'Move to large').click();
-  await page.locator('[name=bwlimit][aria-invalid=true]').fill('8');
+  await page.locator('[name=bwlimit][aria-invalid=true]').fill(String(8 / 1024));
   await button(page, 'Move to large').click();
   await page.getByRole('dialog').getByRole('progressbar', { name: 'Move volume' }).waitFor();
   await link(page, 'Show task').click();

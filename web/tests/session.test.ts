@@ -118,7 +118,7 @@ test('the second editor sees what the first one changed', async ({ page }) => {
   await page.getByLabel('Backups').check();
   await control('api', 'PUT', '/storage/private', { content: 'vztmpl', bwlimit: 'default=100' });
   await see(page, 'private was changed by root@pam');
-  await page.getByRole('row', { name: /Content vztmpl backup/ }).waitFor();
+  await page.getByRole('row', { name: /Content Templates Backups/ }).waitFor();
   await checkView(page, 'settings');
   await button(page, 'Use mine').click();
   await see(page, 'Saved.');
@@ -130,10 +130,11 @@ test('the second editor sees what the first one changed', async ({ page }) => {
   await control('api', 'PUT', '/storage/private', { content: 'iso' });
   await button(page, 'Use theirs').click();
   expect(await page.getByLabel('Snippets').isChecked()).toBe(false);
-  await field(page, 'Bandwidth limit').fill('<b>fast</b>');
+  await button(page, 'More options…').click();
+  await field(page, 'Other directories').fill('<b>fast</b>');
   await button(page, 'Save').click();
   await see(page.locator('form'), '<b>fast</b>');
-  await focused(field(page, 'Bandwidth limit'));
+  await focused(field(page, 'Other directories'));
 });
 
 test('from the login to a snapshot and back with the keyboard alone', async ({ visitor: page }) => {
@@ -209,7 +210,8 @@ test('translated reasons have the same values as the sentences of the daemon', a
   const messages = await control<{ code: string; text: string }[]>('api', 'GET', '/messages');
   const names = (text = '{unknown_code}') => new Set(text.match(/\{\w+\}/g));
   for (const [code, translations] of Object.entries(reasonTexts)) {
-    const english = messages.find((message) => message.code === code)?.text;
-    for (const text of translations) expect(names(text), code).toEqual(names(english));
+    // The name of a plugin's call is an inner term, which no language shows.
+    const english = messages.find((message) => message.code === code)?.text.replace(" to '{call}' for", '');
+    for (const text of translations) expect.soft(names(text), code).toEqual(names(english));
   }
 });

@@ -33,7 +33,10 @@ export async function checkAccessibility(page: Page) {
 
 /** Runs axe in both themes, and keeps a picture of each for a person to look at. */
 export async function checkThemes(page: Page, name: string) {
-  for (const colorScheme of ['dark', 'light'] as const) {
+  const schemes: ('dark' | 'light')[] = ['dark', 'light'];
+  // The page ends in the theme that it had.
+  if (await page.locator('html.pf-v6-theme-dark').count()) schemes.reverse();
+  for (const colorScheme of schemes) {
     await page.emulateMedia({ colorScheme });
     await page
       .locator(colorScheme === 'dark' ? 'html.pf-v6-theme-dark' : 'html:not(.pf-v6-theme-dark)')
@@ -82,14 +85,14 @@ async function difference(page: Page, reference: PNG, name: string, part?: Locat
 }
 
 /**
- * Runs axe, and compares the page, or a part, with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites.
+ * Checks both themes, and compares the page, or a part, with docs/web/NAME.png, which UPDATE_SCREENSHOTS=1 rewrites.
  * Each Chromium draws a little differently, so a difference fails only with COMPARE_SCREENSHOTS=1.
  */
 export async function checkView(page: Page, name: string, part?: Locator) {
   const file = new URL(`../../docs/web/${name}.png`, import.meta.url);
   await page.mouse.move(0, 0);
   await page.locator('.loading').first().waitFor({ state: 'detached' });
-  await checkAccessibility(page);
+  await checkThemes(page, name);
   if (process.env.UPDATE_SCREENSHOTS) return save(file, await capture(part ?? page));
   const reference = PNG.sync.read(readFileSync(file));
   if (!process.env.COMPARE_SCREENSHOTS) {

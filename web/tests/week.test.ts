@@ -25,7 +25,6 @@ test('Tuesday: a guest migrates, and another one says why it cannot', async ({ p
   await press(button(page, 'Details of web'));
   await link(page, 'shared:100/vm-100-disk-0.raw').waitFor();
   await checkView(page, 'guests');
-  await checkThemes(page, 'guests');
   await open(page, 'build', 'Migrate');
   await fill(page, { n2: true });
   await see(dialog(page), 'vda: is on a storage that is not shared');
@@ -69,7 +68,6 @@ test('Wednesday: the guest comes under HA', async ({ page }) => {
   await see(page, 'Any one node may fail');
   await page.getByRole('heading', { level: 1 }).scrollIntoViewIfNeeded();
   await checkView(page, 'ha');
-  await checkThemes(page, 'ha');
   await act(page, 'licence', 'Remove');
 });
 

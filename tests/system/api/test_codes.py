@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Fixed codes beside sentences."""
 import glob
+import json
 import os
 import re
 import sys
@@ -44,7 +45,9 @@ def sentences_of_the_source():
         if path.endswith("message-codes-list.c"):
             continue
         with open(path, encoding="utf-8") as f:
-            for token in re.finditer(rf"/\*.*?\*/|'\\?.'|((?:{LITERAL}[\s\\]*)+)", f.read(), re.S):
+            source = f.read()
+            source += re.sub(r'"\s*PRI[ud]\d+\s*"', "u", source)
+            for token in re.finditer(rf"/\*.*?\*/|'\\?.'|((?:{LITERAL}[\s\\]*)+)", source, re.S):
                 text = "".join(re.findall(LITERAL, token[1] or "")).replace('\\"', '"')
                 text = re.sub(r"(%[.\d*]*[lz]*[sudf])+", "%", text)
                 found |= {text, text.partition(": ")[2], "node % " + text}
@@ -57,6 +60,13 @@ class Messages(DaemonTest):
         self.assertEqual(len({r["code"] for r in rows}), len(rows))
         lost = [r["code"] for r in rows if not source.issuperset(ASSEMBLED.get(r["code"], [re.sub(r"\{\w+\}", "%", r["text"])]))]
         self.assertEqual(lost, [], "these sentences were reworded: change them in storaged/wire/message-codes-list.c, too")
+
+    def test_the_web_interface_follows_the_source(self):
+        source, lost = sentences_of_the_source(), []
+        for path in set(glob.glob(TOP + "/web/src/i18n/phrases/*.json")) - {TOP + "/web/src/i18n/phrases/assembled.json"}:
+            with open(path, encoding="utf-8") as f:
+                lost += [text for text, *_ in json.load(f) if re.sub(r"\{\d+\}", "%", text.replace("%", "%%")) not in source]
+        self.assertEqual(lost, [], "these sentences were reworded: change them in web/src/i18n/phrases, too")
 
     def test_refusals(self):
         for path in "/storage/gone", "/nodes/n1/storage/gone/status", "/nodes/n1/storage?storage=gone":

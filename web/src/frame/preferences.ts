@@ -1,4 +1,6 @@
 // Theme and language follow the browser until the user chooses.
+import { request } from '../api/client';
+import { session } from '../api/session';
 import { type Language, language, matchLanguage } from '../i18n';
 import { loadReasons } from '../i18n/reasons';
 import { createStore } from '../store';
@@ -13,10 +15,16 @@ function applyTheme() {
   document.documentElement.classList.toggle('pf-v6-theme-dark', isDark.get());
 }
 
+/** Only a user who is logged in may read them. */
+const knownMessages = async () =>
+  session.get()?.isExpired || !session.get()
+    ? []
+    : request<{ code: string; text: string }[]>('GET', '/messages').catch(() => []);
+
 async function applyLanguage() {
   const tag = matchLanguage([localStorage.getItem('language') ?? '', ...navigator.languages]);
   // If they cannot be loaded, the daemon's sentences stay in English.
-  if (tag !== 'en') await loadReasons().catch(() => undefined);
+  if (tag !== 'en') await loadReasons(await knownMessages()).catch(() => undefined);
   document.documentElement.lang = tag;
   language.set(tag);
 }
@@ -34,5 +42,6 @@ export function chooseLanguage(tag: Language) {
 export async function restorePreferences() {
   applyTheme();
   systemIsDark.addEventListener('change', applyTheme);
+  session.subscribe(() => void applyLanguage());
   await applyLanguage();
 }

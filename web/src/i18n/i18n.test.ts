@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import { catalogue, language, matchLanguage, type Translations } from '.';
+import { catalogue, language, LANGUAGES, matchLanguage, type Translations } from '.';
 import { duration, size, sizeOf } from './format';
+import { phrases } from './phrases';
 import { loadReasons, reasonText } from './reasons';
 
 afterEach(() => language.set('en'));
@@ -60,4 +61,29 @@ test('a reason is translated completely or not at all', async () => {
   expect(offline('n2')).toBe("Knoten 'n2' ist offline");
   expect(offline(undefined)).toBe('original');
   expect(offline({ code: 'FROM_A_NEWER_DAEMON' })).toBe('original');
+});
+
+test('a reason without a code is found by its wording', async () => {
+  await loadReasons([{ code: 'NODE_OFFLINE', text: "node '{node}' is offline" }]);
+  const nested = "disk vda: node n2 can't reach it: node 'n2' is offline";
+  expect(reasonText(nested)).toBe(nested);
+  language.set('de');
+  expect(reasonText(nested)).toBe("Disk vda: Knoten n2 erreicht sie nicht: Knoten 'n2' ist offline");
+  expect(reasonText('it is a symbolic link; delete it with `storagectl free`')).toBe(
+    'es ist ein symbolischer Link; es mit `storagectl free` löschen',
+  );
+  expect(reasonText("user '{1} $&' already exists")).toBe("Benutzer '{1} $&' gibt es schon");
+  expect(reasonText('from a newer daemon')).toBe('from a newer daemon');
+});
+
+test('each phrase is found, and keeps its values', async () => {
+  await loadReasons();
+  const filled = (text = '') => text.replace(/\{(\d+)\}/g, '<$1>');
+  for (const [position, tag] of LANGUAGES.entries()) {
+    language.set(tag);
+    for (const row of phrases) {
+      expect.soft(reasonText(filled(row[0]))).toBe(filled(row[position]));
+      expect.soft(row[position]?.match(/\{\d+\}/g)?.sort()).toEqual(row[0]?.match(/\{\d+\}/g)?.sort());
+    }
+  }
 });

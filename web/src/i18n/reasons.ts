@@ -1,4 +1,4 @@
-// The daemon sends a code beside the sentences that it knows (GET /messages).
+// The daemon sends a code beside the sentences that it knows (GET /messages). Others are found by their wording.
 import { language } from '.';
 
 export interface Message {
@@ -10,10 +10,24 @@ export type ReasonTexts = Record<string, readonly [de: string, zh: string, uk: s
 
 const POSITION = { de: 0, zh: 1, uk: 2 } as const;
 let texts: ReasonTexts = {};
+let lookUp: ((sentence: string, position: number) => string) | undefined;
 
-/** English needs none of them. */
-export async function loadReasons() {
-  texts = (await import('./reason-texts')).reasonTexts;
+/** English needs none of them. With `known`, a sentence that has a code is also found where an answer omits that. */
+export async function loadReasons(known: { code: string; text: string }[] = []) {
+  const [{ reasonTexts }, { phrases }, { phraseBook }] = await Promise.all([
+    import('./reason-texts'),
+    import('./phrases'),
+    import('./phrase-book'),
+  ]);
+  texts = reasonTexts;
+  lookUp = phraseBook([...phrases, ...known.map(({ code, text }) => [text, ...(texts[code] ?? [])])]);
+}
+
+function byWording(sentence: string): string {
+  const tag = language.get();
+  if (tag === 'en' || !lookUp) return sentence;
+  const command = `${commandIn(sentence)} `;
+  return lookUp(sentence.replaceAll(command, 'pvesm '), POSITION[tag]).replaceAll('pvesm ', command);
 }
 
 function translate({ code, values = {} }: Message, command: string): string | undefined {
@@ -23,7 +37,8 @@ function translate({ code, values = {} }: Message, command: string): string | un
   const parts = texts[code]?.[POSITION[tag]].split(/\{(\w+)\}/).map((part, index) => {
     const value =
       index % 2 ? (values[part] as Message | string | undefined) : part.replaceAll('pvesm', command);
-    return typeof value === 'object' ? translate(value, command) : value;
+    if (typeof value === 'object') return translate(value, command);
+    return index % 2 && value ? byWording(value) : value;
   });
   return parts?.includes(undefined) ? undefined : parts?.join('');
 }
@@ -32,12 +47,18 @@ function translate({ code, values = {} }: Message, command: string): string | un
 const commandIn = (sentence?: string) => (sentence?.includes('storagectl ') ? 'storagectl' : 'pvesm');
 
 /** Which call of which process has timed out matters only in the log. */
-const withoutWorker = (sentence?: string) =>
-  sentence?.replace(/ to '\w+'( for \S+ s); the worker was written off/, '$1');
+const withoutWorker = (sentence: string) =>
+  sentence.replace(/ to '\w+'( for \S+ s); the worker was written off/, '$1');
 
-/** The sentence in the user's language, or unchanged if any part of it has no translation. */
-export const reasonText = <Sentence extends string | undefined>(
+/** The sentence in the user's language, as far as it has a translation. */
+export function reasonText<Sentence extends string | undefined>(
   sentence: Sentence,
   message?: Message,
-): Sentence | string =>
-  (message && translate(message, commandIn(sentence))) ?? withoutWorker(sentence) ?? sentence;
+): Sentence | string {
+  if (!sentence) return sentence;
+  const coded = message && translate(message, commandIn(sentence));
+  // If its reason has no code, it may cover only the first words, such as "storage 'x':".
+  if (coded && typeof message.values?.reason !== 'string') return coded;
+  const worded = byWording(sentence);
+  return worded === sentence ? (coded ?? withoutWorker(sentence)) : worded;
+}

@@ -112,8 +112,8 @@ export const guests: ReasonTexts = {
     "не вдалося записати '{name}' до '{storage}' після {bytes} байтів: {reason}",
   ],
   UPLOAD_NO_SPACE: [
-    "kein Platz für {name}: auf '{storage}' fehlen {count} MiB",
-    "没有空间存放 {name}：'{storage}' 还差 {count} MiB",
-    "немає місця для {name}: на '{storage}' бракує {count} MiB",
+    "kein Platz für {name}: auf '{storage}' fehlen {count} MiB: {text}",
+    "没有空间存放 {name}：'{storage}' 还差 {count} MiB：{text}",
+    "немає місця для {name}: на '{storage}' бракує {count} MiB: {text}",
   ],
 };

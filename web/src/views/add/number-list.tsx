@@ -1,5 +1,7 @@
 // A property that is a list of KEY=NUMBER, with a field for each key.
+import { useState } from 'react';
 import { type FieldProps, useField } from '../../parts/field';
+import { inKibibytes } from '../../parts/manage/model';
 import { FormGroup, TextInput } from '../../pf';
 import './form.css';
 import { hints, keyLabels } from './texts';
@@ -41,6 +43,27 @@ export const RetentionField = (field: FieldProps) => (
   />
 );
 
-export const LimitsField = (field: FieldProps) => (
-  <NumberList {...field} keys={['default', 'move', 'clone', 'migration', 'restore']} />
-);
+const converted = (list: string, convert: (text: string) => string) =>
+  joinPairs(
+    Object.fromEntries(Object.entries(pairsOf(list)).map(([key, text]) => [key, text && convert(text)])),
+  );
+
+/** In MiB/s, like every limit on a page. What is being typed stays as it is, though it is rounded to KiB/s. */
+export function LimitsField({ value, onChange, ...field }: FieldProps) {
+  const [typed, setTyped] = useState('');
+  return (
+    <NumberList
+      {...field}
+      keys={['default', 'move', 'clone', 'migration', 'restore']}
+      value={
+        converted(typed, inKibibytes) === value
+          ? typed
+          : converted(value, (text) => String(Number(text) / 1024))
+      }
+      onChange={(list) => {
+        setTyped(list);
+        onChange(converted(list, inKibibytes));
+      }}
+    />
+  );
+}

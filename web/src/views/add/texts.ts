@@ -352,10 +352,10 @@ export const hints = catalogue({
     'Скільки копій кожної машини зберігати. Без чисел зберігаються всі.',
   ],
   bwlimit: [
-    'In KiB/s; 0 means no limit.',
-    'In KiB/s; 0 bedeutet unbegrenzt.',
-    '单位为 KiB/s；0 表示不限。',
-    'У KiB/s; 0 означає без обмежень.',
+    'In MiB/s; 0 means no limit.',
+    'In MiB/s; 0 bedeutet unbegrenzt.',
+    '单位为 MiB/s；0 表示不限。',
+    'У MiB/s; 0 означає без обмежень.',
   ],
   'content-dirs': [
     'Relative to the path, such as iso=my/isos,backup=dumps',

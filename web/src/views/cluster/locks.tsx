@@ -1,5 +1,6 @@
 import { useApi } from '../../api';
 import { duration } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { DataTable, type Column } from '../../parts/data-table';
 import { Loaded } from '../../parts/feedback';
@@ -13,7 +14,7 @@ const Elapsed = ({ since }: { since: number }) => <time>{duration(useNow() - sin
 export function Locks() {
   const query = useApi<Lock[]>('/cluster/locks');
   const columns: Column<Lock>[] = [
-    { title: t('lock'), cell: ({ name, reason }) => <Named name={name} what={reason} /> },
+    { title: t('lock'), cell: ({ name, reason }) => <Named name={name} what={reasonText(reason)} /> },
     { title: word('node'), cell: ({ node }) => node ?? t('foreign') },
     {
       title: t('heldFor'),

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { request, useApi, useObstacle } from '../../api';
 import { dateTime } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { DataTable, type Column } from '../../parts/data-table';
 import { Dialog } from '../../parts/dialog';
@@ -25,7 +26,7 @@ const columns = (): Column<Migration>[] => [
   {
     title: word('state'),
     cell: ({ state, reason }) => (
-      <StateText state={state === 'damaged' ? 'failed' : 'running'} why={reason}>
+      <StateText state={state === 'damaged' ? 'failed' : 'running'} why={reasonText(reason)}>
         {t(state)}
       </StateText>
     ),
@@ -58,7 +59,7 @@ export function Migrations() {
       label: `${t(op)}…`,
       obstacle:
         obstacle({ privilege: 'Datastore.Allocate', path: `/storage/${migration.volume.split(':')[0]}` }) ??
-        migration.reason,
+        reasonText(migration.reason),
       run: () => setDecision({ op, migration }),
     }));
   return (

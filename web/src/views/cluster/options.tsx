@@ -1,5 +1,6 @@
 import { request, useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
+import { language } from '../../i18n';
 import { word } from '../../i18n/words';
 import { Loaded } from '../../parts/feedback';
 import {
@@ -91,10 +92,12 @@ const resumeForm = (current: Schema<'ResumePolicy'>): FormSpec => ({
 function Settings({ form }: { form: FormSpec }) {
   const { title, fields = [], current } = form;
   const values = initialValues(fields, current);
-  const tell = ({ name, kind, options }: Field) =>
-    kind === 'flag'
-      ? word(values[name] === '1' ? 'yes' : 'no')
-      : (options?.find(({ value }) => value === values[name])?.label ?? values[name]);
+  function tell({ name, kind, options }: Field) {
+    const text = values[name];
+    if (kind === 'flag') return word(text === '1' ? 'yes' : 'no');
+    if (kind === 'number' && text) return Number(text).toLocaleString(language.get());
+    return options?.find(({ value }) => value === text)?.label ?? text;
+  }
   return (
     <section className="titled settings-list" aria-label={title}>
       <div className="list-head">

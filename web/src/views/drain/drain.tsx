@@ -2,6 +2,7 @@ import { useEffect, useState } from 'react';
 import { path, request, useApi, useObstacle } from '../../api';
 import { refresh } from '../../api/queries';
 import { size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { Loaded } from '../../parts/feedback';
 import { Checkboxes } from '../../parts/field';
@@ -133,7 +134,7 @@ export function DrainPage() {
           {state === 'open' ? (
             t('open')
           ) : (
-            <StateText state={STATES[state]} why={query.data?.error}>
+            <StateText state={STATES[state]} why={reasonText(query.data?.error)}>
               {t(state, { id })}
             </StateText>
           )}

@@ -1,5 +1,6 @@
 import type { Schema } from '../../api/types';
 import { size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { DataTable } from '../../parts/data-table';
 import { Issues } from '../../parts/issues';
@@ -39,7 +40,7 @@ export function Plan({ title, plan }: { title: string; plan: Drain }) {
             detail:
               !isUnderWay &&
               !['snapshots', 'moved', 'content'].includes(one.code) &&
-              `${one.reason}; ${one.remedy}`,
+              `${reasonText(one.reason)}; ${reasonText(one.remedy)}`,
           };
         })}
       />

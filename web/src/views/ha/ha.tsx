@@ -1,6 +1,7 @@
 import { request, useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { t as frameText } from '../../frame/texts';
+import { reasonText } from '../../i18n/reasons';
 import { QueryError } from '../../parts/feedback';
 import { Head } from '../../parts/head';
 import { type Issue, Issues } from '../../parts/issues';
@@ -80,7 +81,7 @@ export function HaPage() {
   const error = status.error ?? outlook.error;
   const [state, sentence] = lead(rows ?? [], outlook.data);
   const issues = (unavailable ? [unavailable] : problems).map(issueOf);
-  if (fencing?.error) issues.push({ key: 'fencing', state: 'failed', title: fencing.error });
+  if (fencing?.error) issues.push({ key: 'fencing', state: 'failed', title: reasonText(fencing.error) });
   return (
     <>
       <Head title={frameText('ha')} actions={rows && <Switches rows={rows} mode={fencing?.mode} />}>

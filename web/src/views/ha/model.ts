@@ -1,4 +1,5 @@
 import { list } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import type { State } from '../../parts/state';
 import type { Outlook, Status } from './queries';
@@ -21,7 +22,7 @@ export function stateOf(resource: Status): State {
 /** The daemon's sentence advises commands. Ours takes only the name from it: in quotes, or that of a resource. */
 export function reasonOf({ reason = '', reason_code = '' }: Status): string {
   const name = /(?<=')[^']+(?=')|\b(vm|unit):\S+/.exec(reason)?.[0];
-  return reasons.has(reason_code) ? reasons(reason_code, { name }) : reason;
+  return reasons.has(reason_code) ? reasons(reason_code, { name }) : reasonText(reason);
 }
 
 /** The sentence that leads the page. What is wrong now comes before what could go wrong. */

@@ -1,5 +1,6 @@
 import { Switch } from '@patternfly/react-core/dist/esm/components/Switch';
 import { path, request, useApi, useObstacle } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { formAction, type FormSpec, ItemList } from '../../parts/manage';
 import { Named, type State, StateText } from '../../parts/state';
@@ -48,7 +49,7 @@ function Fates({ node }: { node?: string }) {
   if (!failure.quorate) return <StateText state="warning">{t('quorumWouldGo')}</StateText>;
   if (lost.length > 0)
     return (
-      <StateText state="warning" why={lost[0]?.reason}>
+      <StateText state="warning" why={reasonText(lost[0]?.reason)}>
         {t('noRestart', { names: lost.map(({ sid }) => sid).join(', ') })}
       </StateText>
     );

@@ -1,4 +1,5 @@
 import { path, request, useObstacle } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { editAction, formAction, type FormSpec, ItemList, m, named } from '../../parts/manage';
 import { Named, StateText } from '../../parts/state';
@@ -18,7 +19,7 @@ function Countdown({ seconds }: { seconds: number }) {
 }
 
 const ResourceState = ({ row }: { row: Status }) => (
-  <StateText state={stateOf(row)} why={[reasonOf(row), row.error].filter(Boolean).join(' ')}>
+  <StateText state={stateOf(row)} why={[reasonOf(row), reasonText(row.error)].filter(Boolean).join(' ')}>
     {stateName(row.reason_code === 'node-lost' ? 'fence' : row.state)}
     {!!row.wait && (
       <>

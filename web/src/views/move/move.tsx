@@ -1,9 +1,11 @@
 import { useState } from 'react';
 import { finished, path, request, useApi, useCluster } from '../../api';
 import { list } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { Dialog } from '../../parts/dialog';
 import { Loaded } from '../../parts/feedback';
 import { SelectField, TextField } from '../../parts/field';
+import { inKibibytes } from '../../parts/manage/model';
 import { Checkbox } from '../../pf';
 import { filled } from '../add/values';
 import { t as storageText } from '../storage/texts';
@@ -40,7 +42,7 @@ function useChoices(format: string, rows?: Target[]) {
         <Checkbox
           id="move-drop"
           label={t('drop', { names: list(target.snapshots.names) })}
-          description={target.snapshots.reason}
+          description={reasonText(target.snapshots.reason)}
           isChecked={drops}
           onChange={(_, isOn) => setDropsFor(isOn ? storage : undefined)}
         />
@@ -65,7 +67,12 @@ function useChoices(format: string, rows?: Target[]) {
     target,
     setStorage,
     fields,
-    options: filled({ 'drop-snapshots': drops ? '1' : '', delete: deletes ? '1' : '', bwlimit, format }),
+    options: filled({
+      'drop-snapshots': drops ? '1' : '',
+      delete: deletes ? '1' : '',
+      bwlimit: inKibibytes(bwlimit),
+      format,
+    }),
     destroys: drops && deletes,
     obstacle: !target ? t('choose') : losesSnapshots && !drops ? t('mustDrop') : undefined,
   };

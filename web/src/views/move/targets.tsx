@@ -1,6 +1,7 @@
 import { useId } from 'react';
 import type { Schema } from '../../api/types';
 import { compareNames, size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { Radio } from '../../pf';
 import { typeLabel } from '../storages/model';
 import { t } from './texts';
@@ -16,7 +17,9 @@ interface Props {
 
 function refusalOf({ code, reason, remedy, needed }: Target) {
   if (code === 'content' || code === 'space' || code === 'exists') return t(code, { size: size(needed) });
-  return code === 'unusable' ? reason : reason && `${reason}; ${remedy}`.replaceAll('`', '');
+  return code === 'unusable'
+    ? reasonText(reason)
+    : reason && `${reasonText(reason)}; ${reasonText(remedy)}`.replaceAll('`', '');
 }
 
 /** Storages that can take the volume come first. The others are grey, with the reason. */

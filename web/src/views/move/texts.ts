@@ -73,10 +73,10 @@ export const t = catalogue({
     'Потім вилучити старий том',
   ],
   limit: [
-    'Bandwidth limit (KiB/s)',
-    'Bandbreitenlimit (KiB/s)',
-    '带宽限制 (KiB/s)',
-    'Обмеження швидкості (KiB/s)',
+    'Bandwidth limit (MiB/s)',
+    'Bandbreitenlimit (MiB/s)',
+    '带宽限制 (MiB/s)',
+    'Обмеження швидкості (MiB/s)',
   ],
   defaultLimit: ['As configured', 'Wie konfiguriert', '按现有配置', 'Як налаштовано'],
   continues: [

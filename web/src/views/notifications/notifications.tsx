@@ -2,6 +2,7 @@ import { path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { t as frameText } from '../../frame/texts';
 import { duration } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { Head } from '../../parts/head';
 import {
@@ -47,7 +48,10 @@ function Targets() {
       rowKey={({ name }) => name}
       columns={[
         { title: word('name'), cell: ({ name, comment }) => <Named name={name} what={comment} /> },
-        { title: word('state'), cell: ({ disable, error }) => <Enabled is={!disable} error={error} /> },
+        {
+          title: word('state'),
+          cell: ({ disable, error }) => <Enabled is={!disable} error={reasonText(error)} />,
+        },
         {
           title: t('destination'),
           width: 40,

@@ -2,6 +2,7 @@ import { Link } from 'wouter';
 import { path, request, useApi, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { list, size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { type Column, DataTable } from '../../parts/data-table';
 import { Empty, Loaded } from '../../parts/feedback';
@@ -60,7 +61,7 @@ const ActiveVolumes = ({ name }: { name: string }) => (
         <StateText
           key={node}
           state={active?.length === 0 ? 'ok' : 'failed'}
-          why={error ?? active?.map(({ lv }) => lv).join(', ')}
+          why={reasonText(error) ?? active?.map(({ lv }) => lv).join(', ')}
         >
           {t('activeOn', { node, n: active?.length ?? word('unknown') })}
         </StateText>

@@ -1,4 +1,5 @@
 import { useEffect, useMemo } from 'react';
+import { reasonText } from '../../i18n/reasons';
 import { announce } from '../../parts/announce';
 import { Issues, type Issue } from '../../parts/issues';
 import { Ago } from '../../parts/time';
@@ -45,7 +46,7 @@ export function SanIssues({ san, wwid }: { san: San; wwid?: string }) {
       key: node,
       state: online ? 'warning' : 'off',
       title: causeText('noAnswer', { nodes: node }),
-      detail: error,
+      detail: reasonText(error),
     });
   }
   for (const removal of wwid ? [] : (san.removals ?? [])) {

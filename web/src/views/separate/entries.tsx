@@ -1,5 +1,6 @@
 // The ways into a separation from the pages of the cluster and of a node.
 import { useCluster } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Issues } from '../../parts/issues';
@@ -24,7 +25,7 @@ export function OpenSeparations() {
         key: node,
         state: state === 'running' ? 'running' : 'warning',
         title: t('unfinished', { node }),
-        detail: error,
+        detail: reasonText(error),
         action: { label: word('show'), to: separationPath(node) },
       }))}
     />

@@ -1,4 +1,5 @@
 import { finished, request, useChange } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { ActionButton, ActionMenu } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
 import { SameAs } from '../../parts/same-as';
@@ -46,7 +47,7 @@ function Situation({ separation: { node, state, phase, next, error } }: { separa
           <b>
             {stageState(state)}: {command}
           </b>
-          <p>{error}</p>
+          <p>{reasonText(error)}</p>
         </StateText>
       );
   }
@@ -70,7 +71,7 @@ export function NextStep({ separation }: { separation: Separation }) {
         <Situation separation={separation} />
       </div>
       {state === 'running' && <RunningTask upid={upid} />}
-      {!isBusy && run.error?.message !== separation.error && <ErrorNote error={run.error} />}
+      {!isBusy && run.error?.message !== reasonText(separation.error) && <ErrorNote error={run.error} />}
       {isRetry && next === 'prepare' && <p>{t('reenter')}</p>}
       {next && (
         <>

@@ -1,4 +1,5 @@
 import { duration, size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ErrorNote, Loading } from '../../parts/feedback';
 import { Fact } from '../../parts/section';
@@ -14,8 +15,12 @@ function Findings({ plan: { blockers, warnings } }: { plan: Plan }) {
     <>
       {blockers.length === 0 && <StateText state="ok">{t('noBlockers')}</StateText>}
       {[...blockers, ...warnings].map(({ text, remedy }, index) => (
-        <StateText key={index} state={index < blockers.length ? 'failed' : 'warning'} why={remedy}>
-          {text}
+        <StateText
+          key={index}
+          state={index < blockers.length ? 'failed' : 'warning'}
+          why={reasonText(remedy)}
+        >
+          {reasonText(text)}
         </StateText>
       ))}
     </>

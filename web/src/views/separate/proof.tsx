@@ -1,3 +1,4 @@
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { StateText } from '../../parts/state';
 import type { Separation, Trial } from './model';
@@ -13,7 +14,7 @@ function Trials({ trials }: { trials: Trial[] }) {
     <div key={index}>
       <StateText
         state={trial.ok ? 'ok' : 'failed'}
-        why={!(trial.ok && trial.owner) && `${trial.tried}: ${trial.result}`}
+        why={!(trial.ok && trial.owner) && `${reasonText(trial.tried)}: ${reasonText(trial.result)}`}
       >
         {trial.side === 'cluster' && `${trial.node}: `}
         {verdictOf(trial)}
@@ -38,7 +39,7 @@ export function Proof({ separation: { node, storage, storages, proof } }: { sepa
         {[...ids].map((id) => (
           <tr key={id}>
             <th scope="row">
-              {id} <small>{storages.find((row) => row.storage === id)?.released}</small>
+              {id} <small>{reasonText(storages.find((row) => row.storage === id)?.released)}</small>
             </th>
             {['node', 'cluster'].map((side) => (
               <td key={side}>

@@ -1,4 +1,5 @@
 import { size } from '../../i18n/format';
+import { reasonText } from '../../i18n/reasons';
 import { StateIcon } from '../../parts/state';
 import { type Separation, type Stage, stagesOf } from './model';
 import { stageHelp, stageState, stageTitle, t } from './texts';
@@ -14,7 +15,7 @@ function describe({ name, state, steps }: Stage, separation: Separation): string
   if (state === 'ok' && name === 'prepare') return [t('exclusive', values)];
   if (state === 'ok' && name === 'verify') return [t('proven')];
   const lines = steps.flatMap((step) =>
-    step.state === 'pending' ? [] : ((step.state === 'done' ? step.found : step.title) ?? []),
+    step.state === 'pending' ? [] : (reasonText(step.state === 'done' ? step.found : step.title) ?? []),
   );
   return lines.length > 0 ? lines : [stageHelp(name, values)];
 }

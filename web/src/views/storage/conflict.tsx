@@ -5,6 +5,8 @@ import { Ago } from '../../parts/time';
 import { Button, Card, CardBody, CardTitle } from '../../pf';
 import { propertyLabel } from '../add/property-field';
 import { changedNames, type Values, valuesOf } from '../add/values';
+import { contentLabel } from '../storages/model';
+import { splitList } from '../storages/names';
 import { t } from './texts';
 
 interface Props {
@@ -14,6 +16,11 @@ interface Props {
   mine: Values;
   onUseMine: () => void;
   onUseTheirs: () => void;
+}
+
+function tell(name: string, value = '') {
+  const items = splitList(value);
+  return (name === 'content' ? items.map(contentLabel) : items).join(', ') || word('none');
 }
 
 /** What somebody else changed while this form was being edited. */
@@ -41,10 +48,10 @@ export function Conflict({ id, base, theirs, mine, onUseMine, onUseTheirs }: Pro
             {changedNames(before, after).map((name) => (
               <tr key={name}>
                 <th scope="row">{propertyLabel(name)}</th>
-                <td>{after[name] ?? word('none')}</td>
+                <td>{tell(name, after[name])}</td>
                 <td>
                   {edited.includes(name) ? (
-                    mine[name] || word('none')
+                    tell(name, mine[name])
                   ) : (
                     <span className="dim">{t('notEdited')}</span>
                   )}

@@ -64,10 +64,10 @@ export const t = catalogue({
     'Стосується машин: {guests}.',
   ],
   affectsNobody: [
-    'No known guest uses it.',
-    'Kein bekannter Gast nutzt ihn.',
-    '没有已知的客户机使用它。',
-    'Жодна відома машина його не використовує.',
+    'No known guest uses it there.',
+    'Kein bekannter Gast nutzt ihn dort.',
+    '该处没有已知的客户机使用它。',
+    'Жодна відома машина його там не використовує.',
   ],
   seeWhy: ['See why', 'Ursache ansehen', '查看原因', 'Дізнатися чому'],
 

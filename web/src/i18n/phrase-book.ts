@@ -1,0 +1,55 @@
+// Translates a sentence of the daemon by its wording. A value may be such a sentence, too.
+const VALUE = /\{(\w+)\}/;
+const NESTING_MAX = 5;
+
+interface Entry {
+  /** The English text before, between and after the values. */
+  fixed: string[];
+  names: string[];
+  translations: string[];
+}
+
+function entryOf([english = '', ...translations]: string[]): Entry {
+  const parts = english.split(VALUE);
+  return {
+    fixed: parts.filter((_, at) => at % 2 === 0),
+    names: parts.filter((_, at) => at % 2 === 1),
+    translations,
+  };
+}
+
+/** As in the daemon, a value ends where the text after it first occurs, so there is no backtracking. */
+function valuesIn(sentence: string, [first = '', ...others]: string[]): string[] | undefined {
+  if (!sentence.startsWith(first)) return undefined;
+  const values = [];
+  let rest = sentence.slice(first.length);
+  for (const [index, text] of others.entries()) {
+    const at = index === others.length - 1 ? rest.lastIndexOf(text) : rest.indexOf(text);
+    if (at < 0) return undefined;
+    values.push(rest.slice(0, at));
+    rest = rest.slice(at + text.length);
+  }
+  return rest ? undefined : values;
+}
+
+/** Each row is an English text and its translations. The text that leaves the least to its values wins. */
+export function phraseBook(rows: string[][]) {
+  const entries = rows.map(entryOf).sort((a, b) => b.fixed.join('').length - a.fixed.join('').length);
+  return function translate(sentence: string, position: number, depth = 0): string {
+    if (depth === NESTING_MAX || !sentence.includes(' ')) return sentence;
+    const inner = (part = '') => translate(part, position, depth + 1);
+    for (const { fixed, names, translations } of entries) {
+      const values = valuesIn(sentence, fixed);
+      const parts = values && translations[position]?.split(VALUE);
+      if (parts)
+        return parts.map((part, at) => (at % 2 ? inner(values[names.indexOf(part)]) : part)).join('');
+    }
+    // A reason and its remedy.
+    return sentence.includes('; ')
+      ? sentence
+          .split('; ')
+          .map((part) => inner(part))
+          .join('; ')
+      : sentence;
+  };
+}
