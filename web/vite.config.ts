@@ -12,7 +12,7 @@ export default {
     // The content security policy allows no inline fonts.
     assetsInlineLimit: 0,
     reportCompressedSize: false,
-    // tests/speed.test.ts limits what the browser really loads.
+    // tests/storages.test.ts limits what the browser really loads.
     chunkSizeWarningLimit: 1000,
     rollupOptions: {
       onwarn(warning, warn) {

@@ -31,7 +31,9 @@ test('from a portal to a shared storage with thin disks', async ({ page }) => {
   expect(config).toMatch(/thin 1/);
   const [, target, wwid] = /base (\S+):0\.0\.\d+\.scsi-(\w+b00001)/.exec(config) ?? [];
   expect(await on(1, `! pvesm remove ${target} 2>&1`)).toContain('ibm');
-  expect(await on(1, `! pvesm vg reduce ${wwid} --vgname ibm 2>&1`)).toContain("is the base of storage 'ibm'");
+  expect(await on(1, `! pvesm vg reduce ${wwid} --vgname ibm 2>&1`)).toContain(
+    "is the base of storage 'ibm'",
+  );
 });
 
 test('Add, LVM leads to an empty LUN, and asks about snapshots', async ({ page }) => {

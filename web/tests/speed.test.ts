@@ -56,7 +56,7 @@ for (const roundTrip of [0, 40]) {
   });
 
   test(`upload, ${roundTrip} ms`, async ({ page }) => {
-    const mebibytes = 512;
+    const mebibytes = 256;
     const name = `upload, 1 Gbit/s, round trip ${roundTrip} ms`;
     const file = await control<string>('make_file', 'speed.iso', mebibytes);
     const [speeds, ratios]: [number[], number[]] = [[], []];

@@ -2,12 +2,12 @@ import { lazy } from 'react';
 import { Link, Redirect, Route, Switch } from 'wouter';
 import { word } from '../i18n/words';
 import { Head } from '../parts/head';
+import { LazyStoragePage } from '../views/storage/lazy-page';
 import { Storages } from '../views/storages/storages';
 import { Needs } from './needs';
 import { t } from './texts';
 
 const AddStorage = lazy(async () => ({ default: (await import('../views/add/add')).AddStorage }));
-const StoragePage = lazy(async () => ({ default: (await import('../views/storage/storage')).StoragePage }));
 const LunWizard = lazy(async () => ({ default: (await import('../views/lun-wizard/lun-wizard')).LunWizard }));
 const SanPage = lazy(async () => ({ default: (await import('../views/san/san')).SanPage }));
 const PortsPage = lazy(async () => ({ default: (await import('../views/san/ports')).PortsPage }));
@@ -40,8 +40,8 @@ export const Routes = () => (
     <Route path="/storage/:id/drain" component={DrainPage} />
     <Route path="/storage/add/lun" component={LunWizard} />
     <Route path="/storage/add/:type" component={AddStorage} />
-    <Route path="/storage/:id/:tab?/:volume?" component={StoragePage} />
-    <Route path="/nodes/:node/:id/:tab?/:volume?" component={StoragePage} />
+    <Route path="/storage/:id/:tab?/:volume?" component={LazyStoragePage} />
+    <Route path="/nodes/:node/:id/:tab?/:volume?" component={LazyStoragePage} />
     <Route path="/nodes/:node" component={NodePage} />
     <Route path="/san">
       <Needs privilege="Sys.Audit" title="SAN">

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { type ClusterNode, finished, path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
+import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton, ActionMenu } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
@@ -84,7 +85,7 @@ export function Recovery({ node: { name: node, online } }: { node: ClusterNode }
       {proofs.length > 0 && (
         <Section title={t('fencing')}>
           {proofs.map(({ storage, fenced, proof }) => (
-            <StateText key={storage} state={fenced ? 'ok' : 'failed'} why={proof}>
+            <StateText key={storage} state={fenced ? 'ok' : 'failed'} why={reasonText(proof)}>
               {t(fenced ? 'refuses' : 'mayWrite', { storage, node })}
             </StateText>
           ))}

@@ -1,4 +1,4 @@
-import { useLocation } from 'wouter';
+import { Link, useLocation } from 'wouter';
 import { path, request, useApi, useChange, useObstacle } from '../../api';
 import type { Alarm } from '../../api/types';
 import { ActionButton } from '../../parts/actions';
@@ -48,7 +48,12 @@ export function Problems({ storage }: { storage?: string }) {
           button: buttonOf(trouble),
         }))}
       />
-      {targets?.length === 0 && <p className="dim check-note">{t('noTarget')}</p>}
+      {targets?.length === 0 && (
+        <p className="ways check-note">
+          <span className="dim">{t('noTarget')}</span>
+          <Link href="/notifications">{t('addTarget')}</Link>
+        </p>
+      )}
     </>
   );
 }

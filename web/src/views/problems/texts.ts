@@ -40,6 +40,7 @@ export const t = catalogue({
     '已由 {user} 确认',
     'Підтверджено: {user}',
   ],
+  addTarget: ['Add a target', 'Ziel hinzufügen', '添加目标', 'Додати ціль'],
   noTarget: [
     'Nobody is notified of alarms.',
     'Niemand wird über Alarme benachrichtigt.',

@@ -53,9 +53,7 @@ export function Nodes({ site }: { site: Site }) {
       <Issues
         issues={findings
           .filter(({ severity }) => severity === 'warning' || severity === 'error')
-          .filter(
-            (finding) => finding.repairable || !isListedAbove(finding),
-          )
+          .filter((finding) => finding.repairable || !isListedAbove(finding))
           .map((finding) => ({
             key: finding.summary,
             state: finding.severity === 'error' ? 'failed' : 'warning',

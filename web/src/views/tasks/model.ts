@@ -69,7 +69,7 @@ export function originOf(task: Task): string | undefined {
   if (task.type.startsWith('ceph')) return task.type.includes('pool') ? '/ceph/pools' : '/ceph';
   if (task.type === 'separate') return path`/cluster/separate/${task.id}`;
   if (task.type === 'drain') return path`/storage/${task.id}/drain`;
-  if (task.type === 'qmigrate' || task.type === 'migrateall') return '/guests';
+  if (task.type.startsWith('qm') || task.type === 'migrateall') return '/guests';
   if (task.type.startsWith('vg')) return '/san/groups';
   if (task.type === 'lunscan') return '/san';
   if (task.object?.type === 'lun') return path`/san/${task.object.id}`;

@@ -1,0 +1,36 @@
+// The daemon lists the volumes while the browser still loads the page's code.
+import { lazy, Suspense } from 'react';
+import { useParams } from 'wouter';
+import { Loading } from '../../parts/feedback';
+import { PageSection } from '../../pf';
+import { useStorages } from '../storages/use-storages';
+import { type Site, useSite, useVolumes } from './site';
+
+const StoragePage = lazy(async () => ({ default: (await import('./storage')).StoragePage }));
+
+function AskForVolumes({ site }: { site: Site }) {
+  useVolumes(site);
+  return null;
+}
+
+export function LazyStoragePage() {
+  const { id, node } = useParams<{ id: string; node?: string }>();
+  const site = useSite(
+    useStorages().storages?.find((storage) => storage.id === id),
+    node,
+  );
+  return (
+    <>
+      {site && <AskForVolumes site={site} />}
+      <Suspense
+        fallback={
+          <PageSection>
+            <Loading />
+          </PageSection>
+        }
+      >
+        <StoragePage />
+      </Suspense>
+    </>
+  );
+}
