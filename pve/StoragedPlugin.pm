@@ -283,7 +283,7 @@ sub check_error_policy {
     my $name = $volname =~ s{.*/}{}r;
     my @drives = starting_drives("$storeid:$volname");
 
-    for my $drive (grep { m{(?:\A|,|file=|volume=)\Q$storeid\E:(?:[^,]*/)?\Q$name\E(?:,|\z)} } @drives) {
+    for my $drive (grep { m{(?:\A|,|file=|volume=)\Q$storeid\E:(?:[^,]*/)?\Q$name\E(?:,|\z)}x } @drives) {
         my ($option) = $drive =~ /(?:\A|,)(werror=(?:report|ignore))(?:,|\z)/ or next;
         my $row = query(list => route($storeid, 'content', $volname))
             // die "can't tell whether '$storeid:$volname' is a thin disk: storaged does not answer\n";
