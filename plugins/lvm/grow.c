@@ -13,6 +13,7 @@
 
 #include "common-lvm/disk.h"
 #include "lvm/layer.h"
+#include "lvm/share.h"
 #include "wire/json-rows.h"
 
 #define PLENTY 8 /* times the extension: with that much free in the last report, no new one is needed */
@@ -116,11 +117,6 @@ typedef struct Growth {
         bool is_for_guest, is_shared, is_unlocked;
 } Growth;
 
-uint64_t grow_share(uint64_t wanted, uint64_t free_bytes, uint64_t least)
-{
-        return MIN(MIN(wanted, free_bytes), MAX(free_bytes / 4, least));
-}
-
 static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
 {
         Lvm *l = g->l;
@@ -193,7 +189,8 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                 return thin_spare_reserve(l, g->name, bytes - lv->bytes, err) ?: extend(g, bytes, err);
         if (l->state.free == 0)
                 return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
-        return extend(g, lv->bytes + lvm_round_up(l, grow_share(bytes - lv->bytes, l->state.free, l->thin_step / 4)),
+        return extend(g,
+                      lv->bytes + lvm_round_up(l, share_for_guest(bytes - lv->bytes, l->state.free, l->thin_step / 4)),
                       err);
 }
 

@@ -17,5 +17,3 @@ int grow_measure(Lvm *l, const char *volume, json_object **ret, STORAGED_ERR);
  * -EUSERS: the volume may be migrating, so take the storage's lock.
  */
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
-/* Pure. How much of `wanted` one guest gets: at most a quarter of what is free, so that the others get some, too. */
-uint64_t grow_share(uint64_t wanted, uint64_t free_bytes, uint64_t least);

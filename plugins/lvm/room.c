@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "lvm/share.h"
 #include "lvm/thin.h"
 #include "wire/json.h"
 
@@ -97,19 +98,6 @@ static int find_volume(Lvm *l, const struct storaged_config *args, struct storag
         return r ?: lvm_find(l, vol->name, ret, err);
 }
 
-/*
- * The job's further disks and the guests need space, too. So a disk that does not fit well gets half of what it could
- * have, and again half when it has used half of that.
- */
-static uint64_t size_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
-{
-        uint64_t room = size - MIN(size, end), share = (room + spare) / 2;
-
-        if (limit - size <= spare - spare / 8)
-                return limit;
-        return room < share / 2 ? size - room + share : size;
-}
-
 int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -121,7 +109,7 @@ int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, str
                 return r;
         limit = thin_limit(l, lv);
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
-        size = lvm_round_up(l, size_loan(lv->bytes, end, limit, spare));
+        size = lvm_round_up(l, share_for_loan(lv->bytes, end, limit, spare));
         r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
         if (r < 0)
                 return r;

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lvm/share.h"
+
+#include <sys/param.h>
+
+uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
+{
+        return MIN(MIN(wanted, free_bytes), MAX(free_bytes / 4, least));
+}
+
+/*
+ * The job's further disks and the guests need space, too. So a disk that does not fit well gets half of what it could
+ * have, and again half when it has used half of that.
+ */
+uint64_t share_for_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
+{
+        uint64_t room = size - MIN(size, end), share = (room + spare) / 2;
+
+        if (limit - size <= spare - spare / 8)
+                return limit;
+        return room < share / 2 ? size - room + share : size;
+}

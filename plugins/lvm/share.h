@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* How much of a group's free space one writer gets. Pure; all sizes are in bytes. */
+#include <stdint.h>
+
+/* How much of `wanted` a guest gets: a quarter of what is free, or `least`, so that the others get some, too. */
+uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
+/* The new size of an LV whose image ends at `end`, for a program that can't wait for room. */
+uint64_t share_for_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* How scarce space is divided among guests and jobs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lvm/share.c"
+
+static void a_guest_leaves_space_for_the_others(void **state)
+{
+        (void) state;
+        assert_int_equal(share_for_guest(100, 1000, 25), 100);
+        assert_int_equal(share_for_guest(100, 200, 25), 50);
+        assert_int_equal(share_for_guest(100, 40, 25), 25);
+        assert_int_equal(share_for_guest(100, 10, 25), 10);
+}
+
+static void a_disk_that_fits_well_borrows_its_full_size(void **state)
+{
+        (void) state;
+        assert_int_equal(share_for_loan(20, 0, 720, 800), 720);
+        assert_int_equal(share_for_loan(20, 0, 721, 800), 410);
+}
+
+static void a_short_loan_grows_only_as_it_is_used(void **state)
+{
+        (void) state;
+        assert_int_equal(share_for_loan(410, 100, 5000, 410), 410);
+        assert_int_equal(share_for_loan(410, 400, 5000, 410), 610);
+}
+
+static void a_loan_stays_within_the_spare_space_and_the_limit(void **state)
+{
+        (void) state;
+        for (uint64_t end = 0; end <= 40; end++)
+                for (uint64_t limit = 32; limit < 100; limit++)
+                        for (uint64_t spare = 0; spare < 100; spare++)
+                                assert_in_range(share_for_loan(32, end, limit, spare), 32, MIN(limit, 32 + spare));
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_guest_leaves_space_for_the_others),
+                cmocka_unit_test(a_disk_that_fits_well_borrows_its_full_size),
+                cmocka_unit_test(a_short_loan_grows_only_as_it_is_used),
+                cmocka_unit_test(a_loan_stays_within_the_spare_space_and_the_limit),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
