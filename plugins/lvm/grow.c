@@ -13,6 +13,7 @@
 
 #include "common-lvm/disk.h"
 #include "lvm/layer.h"
+#include "lvm/links.h"
 #include "lvm/share.h"
 #include "wire/json-rows.h"
 
@@ -194,25 +195,24 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                       err);
 }
 
-static int find_commit_target(void *name, const VgLv *lv, const char *snap)
+static int is_commit_target(void *userdata, const VgLv *lv, const char *snap)
 {
-        char rest[LVM_NAME_MAX];
-
-        (void) snap;
-        if (layer_get_tag(lv, DELETING_TAG, rest) && layer_get_tag(lv, LOOSE_TAG, rest))
-                (void) snprintf(name, LVM_NAME_MAX, "%s", lv->name);
-        return 0;
+        (void) userdata, (void) snap;
+        return vg_has_tag(lv->tags, DELETING_TAG) && vg_has_tag(lv->tags, LOOSE_TAG);
 }
 
-/* While QEMU commits the top into a snapshot, the guest's new data goes there, too. Without room, only the job fails.
+/*
+ * While QEMU commits the top into its backing file, the guest's new data goes there, too. Without room, only the job
+ * fails. A failed merge may have left the same tags on other snapshots.
  */
 static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        char name[LVM_NAME_MAX] = "";
+        char name[LVM_NAME_MAX];
 
-        (void) lvm_each_snapshot(l, vol, find_commit_target, name);
-        if (name[0] && vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0 && layer_has_tag(l, name, DELETING_TAG))
+        if (lvm_each_snapshot(l, vol, is_commit_target, NULL) > 0 &&
+            vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0 && links_read_one(l, vol->name, name) &&
+            layer_has_tag(l, name, DELETING_TAG))
                 (void) thin_need(l, name, vg_find(&l->state, name)->bytes + more, &ignored);
 }
 

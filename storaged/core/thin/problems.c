@@ -21,7 +21,8 @@ static void check_disk(Problems *list, const ThinDisk *d)
                 problem_add(list, &p,
                             "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late", guest,
                             p.storage, d->volname);
-        } else if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
+        }
+        if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
                 p.code = "THIN_DISK_STUCK";
                 p.severity = SEVERITY_ERROR;
                 p.remedy = "remove that cause; the disk then grows, and its guest continues by itself";

@@ -75,11 +75,12 @@ class Growth(ThinCase):
         self.assertEqual(paused.state(), "paused")
 
     def test_a_guest_that_would_see_errors_is_refused(self):
-        guest = self.filler(112, 20, options=",werror=report")
+        guest = self.filler(112, 28, options=",werror=report")
         guest.start(1)
         guest.wait_state("paused")
+        self.restart(1, NO_GROWTH)
         guest.qmp("cont")
-        self.restart(1)
+        self.wait_for_problem(1, "THIN_DISK_STUCK", guest.volume)
         self.wait_for_problem(1, "THIN_DISK_UNSAFE", guest.volume)
         guest.finish()
 
@@ -95,10 +96,11 @@ class Growth(ThinCase):
 
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
         guest = self.filler(114, 100, burst=8)
-        self.run_on(1, f"pvesm snapshot add {guest.volume} first; pvesm activate {guest.volume}")
+        self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V spoiled; pvesm snapshot add $V first; pvesm activate $V")
+        self.run_on(1, "lvchange --addtag storaged-deleting --addtag storaged-loose ibm/snap_vm-114-disk-0_spoiled.qcow2")  # by a failed merge
         guest.start(1, "-S")
         self.run_on(1, f"python3 -c {node.quote(PREPARE_MERGE.format(guest.volume))}")
-        guest.qmp("block-commit", device="virtio0")
+        guest.qmp("block-commit", device="virtio0", base="/dev/ibm/snap_vm-114-disk-0_first.qcow2")
         guest.qmp("cont")
         guest.wait_done()
         wait_until(lambda: all(job["offset"] == job["len"] for job in guest.qmp("query-block-jobs")), "the merge catches up", PATIENCE, 1)
