@@ -310,13 +310,12 @@ static int lock_stop(Act *a)
 
 static int vg_convert(Act *a)
 {
+        AUTO(vg_deinit) Vg v = { 0 };
         int r = need_locks(a);
 
         if (r == 0)
-                r = limit_to_record(a, NULL);
-        return r < 0 ? r
-                     : lvm_cmd(&a->cmd, "convert the volume group", a->err, "vgchange -y --locktype %s %s", locking(a),
-                               a->vg);
+                r = refresh(a, &v);
+        return r < 0 ? r : locks_convert_vg(a->host, &a->cmd, a->vg, v.lock_type, locking(a), a->err);
 }
 
 static int add_active(void *userdata, const char *lv, const DmDevice *d)

@@ -19,6 +19,7 @@
 #include <storaged/cleanup.h>
 
 #include "common-lvm/lockd.h"
+#include "lvm/cutoff.h"
 #include "lvm/lvmlocal.h"
 
 #define CUT_OFF_PROGRAM "storaged-cut-off" /* in the directory of the worker */
@@ -104,6 +105,11 @@ int locks_start(const struct storaged_host *host, LvmCmd *c, const char *vg, str
         return r < 0 ? r : lvm_cmd_start_locks(c, vg, err);
 }
 
+static json_object *groups_in(json_object *report)
+{
+        return json_object_object_get(json_object_array_get_idx(json_object_object_get(report, "report"), 0), "vg");
+}
+
 /* Moves the global lock to another sanlock group whose locks are started here. Without one, nobody needs it. */
 static int keep_global(const struct storaged_host *host, LvmCmd *c, const char *vg, bool *ret_has,
                        struct storaged_error *err)
@@ -119,7 +125,7 @@ static int keep_global(const struct storaged_host *host, LvmCmd *c, const char *
                            "vgs --reportformat json -o vg_name,vg_lock_type");
         if (r < 0)
                 return r;
-        rows = json_object_object_get(json_object_array_get_idx(json_object_object_get(report, "report"), 0), "vg");
+        rows = groups_in(report);
         for (size_t i = 0; rows && i < json_object_array_length(rows) && !*ret_has; i++) {
                 json_object *row = json_object_array_get_idx(rows, i);
                 const char *name = json_object_get_string(json_object_object_get(row, "vg_name"));
@@ -148,11 +154,9 @@ static bool can_remove_with_leases(void)
         return dm_get_library_version(version, sizeof(version)) && strverscmp(version, "1.02.186") < 0;
 }
 
-/* Makes the same check for other hosts as vgremove, then removes the group as one without locks. */
-static int remove_without_leases(const struct storaged_host *host, LvmCmd *c, const char *vg,
-                                 struct storaged_error *err)
+/* Makes the same check for other hosts as LVM, then turns a sanlock group into one without locks. */
+static int drop_leases(LvmCmd *c, const char *vg, struct storaged_error *err)
 {
-        bool has_global = true;
         int r = lvm_cmd_start_locks(c, vg, err);
 
         if (r < 0)
@@ -164,6 +168,15 @@ static int remove_without_leases(const struct storaged_host *host, LvmCmd *c, co
         if (r >= 0)
                 r = lvm_cmd(c, "remove the locks of the volume group", err,
                             "vgchange -y --locktype none --lockopt force %s", vg);
+        return r;
+}
+
+static int remove_without_leases(const struct storaged_host *host, LvmCmd *c, const char *vg,
+                                 struct storaged_error *err)
+{
+        bool has_global = true;
+        int r = drop_leases(c, vg, err);
+
         if (r >= 0)
                 r = keep_global(host, c, vg, &has_global, err);
         c->is_unlocked = !has_global;
@@ -190,4 +203,42 @@ int locks_remove_vg(const struct storaged_host *host, LvmCmd *c, const char *vg,
         r = keep_global(host, c, vg, &has_global, err);
         c->is_unlocked = !has_global; /* the next commands would need the global lock, which no longer exists */
         return r;
+}
+
+/* The global lock is moved even if the volume with the leases stays. */
+static int leave_sanlock(const struct storaged_host *host, LvmCmd *c, const char *vg, struct storaged_error *err)
+{
+        bool has_global;
+        int r = drop_leases(c, vg, err);
+
+        if (r < 0)
+                return r;
+        r = lvm_cmd(c, "remove the locks of the volume group", err, "lvremove -y %s/" LVMLOCK, vg);
+        return keep_global(host, c, vg, &has_global, err) ?: r;
+}
+
+/* There is no global lock before the first group with sanlock, which gets it. */
+static bool is_first_with_sanlock(const LvmCmd *c)
+{
+        LvmCmd all = { .what = c->what, .is_unlocked = true };
+        json_object *report = NULL, *rows;
+        bool is_first;
+
+        if (lockd_has_global() ||
+            lvm_cmd_report(&all, "find another volume group with sanlock", &report, NULL,
+                           "vgs --shared --reportformat json -o vg_name -S vg_lock_type=sanlock") < 0)
+                return false;
+        rows = groups_in(report);
+        is_first = rows && json_object_array_length(rows) == 0;
+        json_object_put(report);
+        return is_first;
+}
+
+int locks_convert_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *from, const char *to,
+                     struct storaged_error *err)
+{
+        if (strcmp(from, "sanlock") == 0 && strcmp(to, "none") == 0)
+                return leave_sanlock(host, c, vg, err);
+        return lvm_cmd(c, "convert the volume group", err, "vgchange -y --locktype %s%s %s", to,
+                       strcmp(to, "sanlock") == 0 && is_first_with_sanlock(c) ? " --lockopt skipgl" : "", vg);
 }

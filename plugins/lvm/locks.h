@@ -25,3 +25,7 @@ int locks_start(const struct storaged_host *host, LvmCmd *c, const char *vg, str
  */
 int locks_remove_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *lock_type,
                     struct storaged_error *err);
+/* Changes the lock type, from or to "none". A group leaves sanlock under the same conditions as in locks_remove_vg().
+ */
+int locks_convert_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *from, const char *to,
+                     struct storaged_error *err);

@@ -31,12 +31,12 @@ struct Vg {
         enum vg_work work;
         char *name, *wwid, *locking, *wipe;
         uint32_t n_paths;
-        StrList nodes;      /* all members, this one first */
-        char **devices;     /* of the LUN on each node; NULL: not known */
-        unsigned *host_ids; /* of each node at sanlock; 0: none */
-        Fence fence;        /* for host_ids */
-        bool is_open;       /* some process had the LUN open when it was checked */
-        bool has_dlm;       /* the group had DLM locks when it was checked */
+        StrList nodes;        /* all members, this one first */
+        char **devices;       /* of the LUN on each node; NULL: not known */
+        unsigned *host_ids;   /* of each node at sanlock; 0: none */
+        Fence fence;          /* for host_ids */
+        bool is_open;         /* some process had the LUN open when it was checked */
+        bool has_other_locks; /* the group had a lock manager when it was checked, but not `locking` */
 };
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
@@ -163,7 +163,7 @@ static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
                 if (ret->items[i].is_local) {
                         const char *locking = json_get_string(ret->items[i].data, "locking");
 
-                        v->has_dlm = str_eq(locking, "dlm");
+                        v->has_other_locks = locking && !str_eq(locking, "none") && !str_eq(locking, v->locking);
                         if (!v->locking)
                                 v->locking = strdup(locking ? locking : "none");
                         r = v->locking ? 0 : error_set(err, -ENOMEM, "out of memory");
@@ -440,7 +440,7 @@ static int destroy(Job *j, Vg *v, struct storaged_error *err)
 }
 
 /* LVM drops a group's locks only on the last node that has them, and goes to another lock manager only from none. */
-static int leave_dlm(Job *j, const Vg *v, struct storaged_error *err)
+static int drop_locks(Job *j, const Vg *v, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
@@ -457,8 +457,8 @@ static int leave_dlm(Job *j, const Vg *v, struct storaged_error *err)
 
 static int change_locking(Job *j, const Vg *v, struct storaged_error *err)
 {
-        if (v->has_dlm && !str_eq(v->locking, "dlm")) {
-                int r = leave_dlm(j, v, err);
+        if (v->has_other_locks) {
+                int r = drop_locks(j, v, err);
 
                 if (r < 0 || str_eq(v->locking, "none"))
                         return r;

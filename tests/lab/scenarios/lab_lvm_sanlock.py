@@ -165,6 +165,28 @@ class Sanlock(LvmWords, LabCase):
         self.assertEqual(self.must(2, f"for i in {san.device(1)} {san.device(2)}; do blkid -p $i; done || true"), "")
         self.assertNotIn("lvm_", self.must(2, "sanlock client status"))
 
+    def test_7_groups_leave_sanlock_and_return(self):
+        def convert(vg, locking):
+            self.must(1, f"pvesm vg convert {vg} --locking {locking}", timeout=300)
+            for n in BOTH:
+                self.assertEqual(self.must(n, f"vgs --noheadings -o lock_type {vg} 2> /dev/null") or "none", locking)
+                self.assertEqual(f"lvm_{vg}:" in self.must(n, "sanlock client status"), locking == "sanlock")
+
+        for lun, vg in (WWID, "first"), (OTHER, "second"):
+            self.on_lun(1, BOTH, f"pvesm lun create-vg {lun} --vgname {vg} --locking sanlock")
+        volume, device = "first:vm-900-disk-0", "/dev/first/vm-900-disk-0"
+        self.must(2, f"pvesm add lvm first --vgname first && pvesm alloc first 900 '' 4M && pvesm activate {volume}", timeout=120)
+        self.refused(1, "pvesm vg convert first --locking none", "is active on node n2")
+        self.must(2, f"echo kept | dd of={device} conv=fsync && pvesm deactivate {volume}", timeout=120)
+        convert("first", "none")
+        self.assertEqual(self.must(2, "lvs -a --noheadings -o lv_name first"), "vm-900-disk-0")
+        self.must(2, "pvresize $(vgs --noheadings -o pv_name second)")  # needs the global lock, which was in "first"
+        convert("second", "none")
+        convert("first", "sanlock")
+        self.must(2, "pvresize $(vgs --noheadings -o pv_name first)")
+        self.assertEqual(self.must(2, f"pvesm activate {volume} > /dev/null && head -c 4 {device}", timeout=120), "kept")
+        self.refused(1, "lvchange -aey first/vm-900-disk-0", "locked by other host")
+
 
 if __name__ == "__main__":
     main()
