@@ -28,6 +28,7 @@
 #define TLS_PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-GROUP-DH-ALL:-DHE-RSA:-RSA"
 #define FIRST_REQUEST_USEC (3 * USEC_PER_SEC) /* how long a stop waits for a new connection to send it */
 #define SHUTDOWN_USEC (2 * USEC_PER_SEC)
+#define BURST_USEC 200 /* then other events get their turn */
 
 typedef struct ServerKind {
         unsigned memory; /* of a connection: request line and headers must fit */
@@ -224,14 +225,25 @@ static void on_log(void *userdata, const char *fmt, va_list ap)
 
 /* --- the event loop */
 
+/* A round reads only a few KiB of an upload, which costs less than a turn of the event loop. */
+static void run_library(ApiServer *s)
+{
+        uint64_t end = now_usec() + BURST_USEC;
+        MHD_UNSIGNED_LONG_LONG ms;
+
+        do {
+                if (MHD_run(s->daemon) != MHD_YES)
+                        log_warning("the HTTP library could not run its connections");
+        } while (MHD_get_timeout(s->daemon, &ms) == MHD_YES && ms == 0 && now_usec() < end);
+}
+
 static void server_run(ApiServer *s)
 {
         MHD_UNSIGNED_LONG_LONG ms;
         uint64_t next;
 
         s->is_woken = false;
-        if (MHD_run(s->daemon) != MHD_YES)
-                log_warning("the HTTP library could not run its connections");
+        run_library(s);
         next = connection_set_tend(&s->set);
         if (s->is_woken)
                 return;

@@ -12,11 +12,12 @@
 #include "core/volume/volume.h"
 #include "wire/json.h"
 
-#define BATCH_SIZE (64u << 10) /* saves waking the worker for each small piece */
+#define PIECE_SIZE (64u << 10) /* HTTPS delivers a few KiB at a time, and each piece costs the worker a write */
 
 /* Freed when the writer has let go of it and the task has ended. */
 struct UploadPipe {
         sd_event_source *io; /* owns the socket */
+        StrBuf piece;        /* still growing */
         StrBuf out;
         json_object *upid, *result;
         struct storaged_error err;
@@ -35,6 +36,7 @@ static void settle(UploadPipe *p)
         else if (p->on_result)
                 p->on_result(p->userdata, &(Reply) { .data = p->result }, NULL);
         (void) sd_event_source_disable_unref(p->io);
+        strbuf_deinit(&p->piece);
         strbuf_deinit(&p->out);
         (void) json_object_put(p->upid);
         (void) json_object_put(p->result);
@@ -55,7 +57,7 @@ static void flush(UploadPipe *p)
 {
         ssize_t n = 0;
 
-        if (!p->is_broken && strbuf_error(&p->out) >= 0)
+        if (!p->is_broken && strbuf_error(&p->piece) >= 0 && strbuf_error(&p->out) >= 0)
                 n = send(sd_event_source_get_io_fd(p->io), p->out.data, p->out.len, MSG_NOSIGNAL);
         if (n > 0) {
                 strbuf_remove(&p->out, 0, (size_t) n);
@@ -79,18 +81,26 @@ static int on_writable(sd_event_source *source, int fd, uint32_t events, void *u
         return 0;
 }
 
-static void add_piece(UploadPipe *p, const char *data, uint32_t len)
+static void end_piece(UploadPipe *p)
 {
+        uint32_t len = (uint32_t) p->piece.len;
+
+        if (len == 0)
+                return;
         strbuf_add(&p->out, &len, sizeof(len));
-        strbuf_add(&p->out, data, len);
+        strbuf_add(&p->out, p->piece.data, len);
+        strbuf_remove(&p->piece, 0, len);
 }
 
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len)
 {
         if (len == 0 || p->is_broken)
                 return;
-        add_piece(p, data, (uint32_t) len);
-        if (p->out.len >= BATCH_SIZE && !p->is_full)
+        strbuf_add(&p->piece, data, len);
+        if (p->piece.len < PIECE_SIZE)
+                return;
+        end_piece(p);
+        if (!p->is_full)
                 flush(p);
 }
 
@@ -108,7 +118,8 @@ const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p)
 
 void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata)
 {
-        add_piece(p, "", 0);
+        end_piece(p);
+        strbuf_add(&p->out, &(uint32_t) { 0 }, sizeof(uint32_t));
         flush(p);
         if (!is_sync)
                 fn(userdata, &(Reply) { .data = p->upid }, NULL);
