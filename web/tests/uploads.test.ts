@@ -38,6 +38,19 @@ test('a file that does not fit is refused before its first byte', async ({ page 
   expect(await control('pvesm', 'list', 'tiny')).not.toContain('drivers');
 });
 
+test('a failure is no longer shown once the file has arrived', async ({ page }) => {
+  const file = await makeFile('twice.iso', 1);
+  await begin(page, file);
+  await type(field(page, 'Checksum'), `${'0'.repeat(32)}\n`);
+  await see(page, 'checksum mismatch');
+  await press(button(page, 'Upload'));
+  await pick(page, file);
+  await type(field(page, 'Checksum'), `${sha256(file)}\n`);
+  await row(page, 'twice.iso').waitFor();
+  await gone(page.getByRole('list', { name: 'Upload' }));
+  await see(page.getByRole('contentinfo'), 'No task is running');
+});
+
 test('an upload resumes after the storage has filled up', async ({ page }) => {
   await begin(page, await makeFile('tight.iso', 9), 'tiny');
   await control('link', 8, 0);
@@ -76,6 +89,8 @@ test('an upload survives a reload and a killed daemon', async ({ page }) => {
   await control('link', 1000, 0);
   await row(page, 'os.iso').waitFor();
   expect(await control('is_stored', file, 'os.iso')).toBe(true);
+  // The try that died with the daemon is not red. Those on the other storage are.
+  await expect.poll(() => page.locator('footer a[href*="imgupload%3Afast"]').count()).toBe(0);
 });
 
 test('a cancelled upload leaves nothing, and one that was left is removed', async ({ page }) => {

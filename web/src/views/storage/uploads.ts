@@ -3,10 +3,13 @@
 import { request } from '../../api';
 import { ApiError, send, sendForm } from '../../api/client';
 import { refresh, TEMPORARY } from '../../api/queries';
+import { markSeen } from '../../api/seen-tasks';
 import type { PartialUpload } from '../../api/types';
 import { now } from '../../i18n/format';
 import { announce } from '../../parts/announce';
 import { createStore } from '../../store';
+import { outcomeOf, storageOf } from '../tasks/model';
+import type { TaskRow } from '../tasks/types';
 import { checksumParams } from './file-params';
 import { t } from './texts';
 
@@ -66,14 +69,14 @@ async function patiently(work: () => Promise<unknown>, signal?: AbortSignal) {
 const discard = (upload: Upload) =>
   patiently(() => request('DELETE', `${upload.route}/partial`, paramsOf(upload)));
 
-/** Twice a second is enough to read, and drawing takes time from sending. */
+/** Once a second is enough to read, and drawing takes time from sending. */
 function meter(upload: Upload, offset: number) {
   const begun = now();
   let shown = begun;
   report(upload, { sent: offset, speed: undefined });
   return (bytes: number) => {
     const sent = Math.min(offset + bytes, upload.file.size);
-    if (now() < shown + 0.5 && sent < upload.file.size) return;
+    if (now() < shown + 1 && sent < upload.file.size) return;
     shown = now();
     report(upload, { sent, speed: bytes / (shown - begun) });
   };
@@ -112,12 +115,22 @@ async function askAgain(upload: Upload) {
   return state;
 }
 
+/** Each try is a task, which names only the storage. So they stay red while another file has failed. */
+async function excuseFailedTries({ volid }: Upload) {
+  const tasks = await request<TaskRow[]>('GET', '/cluster/tasks').catch(() => []);
+  if ([...uploads.get().values()].some(({ error }) => error)) return;
+  for (const task of tasks)
+    if (task.type === 'imgupload' && outcomeOf(task) === 'failed' && volid.startsWith(`${storageOf(task)}:`))
+      markSeen(task.upid);
+}
+
 async function transfer(upload: Upload, signal: AbortSignal, known?: PartialUpload) {
   const states = [known];
   if (upload.checksum) localStorage.setItem(checksumKey(upload.volid), upload.checksum);
   try {
     await patiently(async () => sendRest(upload, signal, states.pop() ?? (await askAgain(upload))), signal);
     announce(t('uploaded', { name: upload.filename }));
+    void excuseFailedTries(upload);
   } catch (error) {
     if (!signal.aborted) throw error;
     await discard(upload);
@@ -141,8 +154,12 @@ async function run(upload: Upload, work: (signal: AbortSignal) => Promise<unknow
 }
 
 /** Starts or resumes it. `known` is a fresh answer of askOffset(). */
-export const startUpload = (upload: Upload, known?: PartialUpload) =>
+export function startUpload(upload: Upload, known?: PartialUpload) {
+  for (const [other, { error }] of uploads.get())
+    if (error && other !== upload && other.volid === upload.volid && other.route === upload.route)
+      report(other, undefined);
   void run(upload, (signal) => transfer(upload, signal, known));
+}
 
 export function cancelUpload(upload: Upload) {
   const { error, controller } = uploads.get().get(upload) ?? {};
