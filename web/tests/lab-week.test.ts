@@ -57,6 +57,21 @@ test('grow, shrink and convert the volume group', async ({ page }) => {
   await act(page, 'ibm', 'Start locks');
 });
 
+test('take and remove a snapshot of a running guest', async ({ page }) => {
+  await control('start_guest');
+  await page.goto('/guests');
+  await act(page, 'shop', 'Take snapshot', { Name: 'monday' });
+  expect(await control('open_layers')).toEqual(['snap_vm-200-disk-0_monday.qcow2', 'vm-200-disk-0.qcow2']);
+  await press(button(page, 'Details of shop'));
+  expect(await button(page, 'Roll back: monday').isDisabled()).toBe(true);
+  await checkThemes(page, 'live-snapshot');
+  await press(button(page, 'Remove: monday'));
+  await submit(page);
+  await gone(button(page, 'Remove: monday'));
+  expect(await control('open_layers')).toEqual(['vm-200-disk-0.qcow2']);
+  await control('remove_guest');
+});
+
 test('lose paths, and acknowledge the alarm', async ({ page }) => {
   await page.goto('/storage');
   await control('fault', 'path-down', 2, 2);
