@@ -204,6 +204,10 @@ test('the chosen language stays, and covers the sentences of the daemon', async 
   await field(page, 'Pfad').fill('/srv/fast/other');
   await field(page, 'ID').fill('fast');
   await see(page, "Speicher 'fast' gibt es schon");
+  // This reason has no code, so its translation is loaded only now.
+  await field(page, 'ID').fill('other');
+  await field(page, 'Pfad').fill('/srv/a;b');
+  await see(page, 'sind im Pfad nicht erlaubt');
 });
 
 test('translated reasons have the same values as the sentences of the daemon', async () => {

@@ -3,22 +3,27 @@ import { checkAccessibility, checkView, control, expect, submitLogin, test } fro
 import { button, field, gone, link, row, see } from './locate';
 import { median, timeOf } from './measure';
 
-test('the login and the first page are at most 300 kB, with fonts', async ({ visitor: page }) => {
-  await page.goto('/');
-  await submitLogin(page);
-  await row(page, 'images').waitFor();
-  const files = await page.evaluate(async () => {
-    await document.fonts.ready;
-    return performance
-      .getEntries()
-      .filter((entry) => entry instanceof PerformanceResourceTiming)
-      .map(({ name, transferSize }) => ({ name, transferSize }));
+for (const tag of ['en', 'uk'])
+  test(`the login and the first page are at most 300 kB, with fonts: ${tag}`, async ({ visitor: page }) => {
+    await page.goto('/');
+    await field(page, 'User').waitFor();
+    // It takes effect with the login.
+    await page.evaluate((chosen) => localStorage.setItem('language', chosen), tag);
+    await submitLogin(page);
+    await page.locator(`html[lang=${tag}]`).waitFor();
+    await row(page, 'images').waitFor();
+    const files = await page.evaluate(async () => {
+      await document.fonts.ready;
+      return performance
+        .getEntries()
+        .filter((entry) => entry instanceof PerformanceResourceTiming)
+        .map(({ name, transferSize }) => ({ name, transferSize }));
+    });
+    const bytes = files.reduce((sum, { transferSize }) => sum + transferSize, 0);
+    console.log(`first page, ${tag}: ${Math.round(bytes / 1000)} kB in ${files.length} requests`);
+    expect(files.find(({ name }) => name.endsWith('.woff2'))?.transferSize).toBeGreaterThan(10_000);
+    expect(bytes).toBeLessThanOrEqual(300_000);
   });
-  const bytes = files.reduce((sum, { transferSize }) => sum + transferSize, 0);
-  console.log(`first page: ${Math.round(bytes / 1000)} kB in ${files.length} requests`);
-  expect(files.find(({ name }) => name.endsWith('.woff2'))?.transferSize).toBeGreaterThan(10_000);
-  expect(bytes).toBeLessThanOrEqual(300_000);
-});
 
 test('a change on another node appears by itself', async ({ page }) => {
   const begun = Date.now();

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Fixed codes beside sentences."""
-import glob
 import json
 import os
 import re
@@ -9,9 +8,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, main
+from sentences import TOP, join_formats, literals, sources
 
-TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..")
-LITERAL = r'"((?:[^"\\\n]|\\.)*)"'
 # Sentences that the source puts together, by the parts of them that it has.
 ASSEMBLED = {
     "STATE_INACTIVE": ["inactive"], "STATE_UNRESPONSIVE": ["unresponsive"],
@@ -36,22 +34,37 @@ ASSEMBLED = {
     "ALARM_UNRESPONSIVE": ["storage '%' does not answer node '%'%"],
     "NODE_SILENT": ["node '%' does not answer: check that storaged runs there and that its port % is reachable%"],
 }
+# Their errors never reach a page.
+UNSEEN = re.compile("|".join((
+    r"plugins/example/|host/worker/plugin\.c",  # for the authors of plugins
+    r"storaged/(main\.c|core/daemon\.c|guard/)",  # the start of a daemon
+    r"storaged/api/(http/|[\w-]+\.c)",  # malformed requests
+    r"access/login/(attempt|auth\w*)\.c",  # why a login was refused is only logged
+    r"core/(backup/|members/qdevice|pve/(claim|loan))",  # routes without a page
+)))
 
 
 def sentences_of_the_source():
-    """All string literals, with % for each run of conversions; also without their first clause, which names an object."""
+    """All string literals; also without their first clauses, which name an object."""
     found = {os.strerror(n) for n in range(1, 134)}
-    for path in glob.glob(TOP + "/storaged/**/*.[ch]", recursive=True) + glob.glob(TOP + "/plugins/*/*.[ch]"):
-        if path.endswith("message-codes-list.c"):
-            continue
-        with open(path, encoding="utf-8") as f:
-            source = f.read()
-            source += re.sub(r'"\s*PRI[ud]\d+\s*"', "u", source)
-            for token in re.finditer(rf"/\*.*?\*/|'\\?.'|((?:{LITERAL}[\s\\]*)+)", source, re.S):
-                text = "".join(re.findall(LITERAL, token[1] or "")).replace('\\"', '"')
-                text = re.sub(r"(%[.\d*]*[lz]*[sudf])+", "%", text)
-                found |= {text, text.partition(": ")[2], "node % " + text}
+    for source in sources().values():
+        for _, text in literals(source) | literals(join_formats(source)):
+            found |= {"node % " + text, *endings(text)}
     return found
+
+
+def endings(text):
+    clauses = text.split(": ")
+    return [": ".join(clauses[first:]) for first in range(len(clauses))]
+
+
+def pattern(text):
+    return re.sub(r"(\{\w+\})+", "%", text.replace("%", "%%"))
+
+
+def phrases():
+    return {path.stem: [pattern(english) for english, *_ in json.loads(path.read_text("utf-8"))]
+            for path in TOP.glob("web/src/i18n/phrases/*.json")}
 
 
 class Messages(DaemonTest):
@@ -62,11 +75,26 @@ class Messages(DaemonTest):
         self.assertEqual(lost, [], "these sentences were reworded: change them in storaged/wire/message-codes-list.c, too")
 
     def test_the_web_interface_follows_the_source(self):
-        source, lost = sentences_of_the_source(), []
-        for path in set(glob.glob(TOP + "/web/src/i18n/phrases/*.json")) - {TOP + "/web/src/i18n/phrases/assembled.json"}:
-            with open(path, encoding="utf-8") as f:
-                lost += [text for text, *_ in json.load(f) if re.sub(r"\{\d+\}", "%", text.replace("%", "%%")) not in source]
+        source, book = sentences_of_the_source(), phrases()
+        del book["assembled"]
+        whole = "\n".join(source)
+        lost = [text for text in book.pop("actions") if text.partition(" %")[0] not in whole]
+        # A macro, or the sentence that it is appended to, is a value, too.
+        lost += [text for texts in book.values() for text in texts if source.isdisjoint({text, text.removeprefix("%"), text.removesuffix("%")})]
         self.assertEqual(lost, [], "these sentences were reworded: change them in web/src/i18n/phrases, too")
+
+    def test_each_error_has_a_translation(self):
+        book = phrases()
+        known = [pattern(row["text"]) for row in self.d.get("/messages")] + [text for texts in book.values() for text in texts]
+        known += [f"{verb} {action}: %" for verb in ("can't", "cannot") for action in book["actions"]]
+        words = "\n".join(known)
+        errors = {(text, path) for path, source in sources().items() if not UNSEEN.search(path)
+                  for call, text in literals(join_formats(source)) if call.startswith("error_set") and "fault point" not in text}
+        # Sentences are put together in many ways, so this looks for each run of three or more words.
+        missing = [f"{path}: {text}" for text, path in sorted(errors)
+                   if any(run not in words for run in re.findall(r"\b[a-z]+(?:'[st])?(?: [a-z]+(?:'[st])?){2,}\b(?![-.]\w)", text))]
+        if missing:
+            self.fail("add these to web/src/i18n/phrases:\n" + "\n".join(missing))
 
     def test_refusals(self):
         for path in "/storage/gone", "/nodes/n1/storage/gone/status", "/nodes/n1/storage?storage=gone":

@@ -18,6 +18,16 @@ export class ApiError extends Error {
   }
 }
 
+/** Many errors are never shown, and the translation of the others may still have to be loaded. */
+export function translateOnRead<Key extends string, T extends Record<Key, string>>(
+  object: T,
+  key: Key,
+  code?: Message,
+): T {
+  const sentence = object[key];
+  return Object.defineProperty(object, key, { get: () => reasonText(sentence, code) });
+}
+
 interface Envelope {
   data?: unknown;
   message?: string;
@@ -56,9 +66,9 @@ function unwrap<T>(status: number, body: string): T {
   if (status === 200) return envelope.data as T;
   const { request: general, ...fields } = envelope.errors ?? {};
   const [first] = Object.entries(fields);
-  if (first) fields[first[0]] = reasonText(first[1], envelope.msg);
-  const message = reasonText(envelope.message ?? general ?? `HTTP ${status}`, envelope.msg);
-  throw new ApiError(envelope.code ?? status, message, fields);
+  if (first) translateOnRead(fields, first[0], envelope.msg);
+  const message = envelope.message ?? general ?? `HTTP ${status}`;
+  throw translateOnRead(new ApiError(envelope.code ?? status, message, fields), 'message', envelope.msg);
 }
 
 export async function send<T>(route: string, query: Params, init: RequestInit): Promise<T> {

@@ -4,13 +4,19 @@ import { createStore } from '../store';
 import { request } from './client';
 import { applyEvent } from './events';
 import { EVENT_TYPES } from './invalidation';
+import { session, storedTicket } from './session';
 
+const OPEN_MS = 200;
 const RETRY_MS = 1000;
 const POLL_MS = 5000;
 /** The server sends a ping every 15 s. */
 const SILENCE_MS = 40_000;
 
 export const disconnectedSince = createStore<number | undefined>(undefined);
+
+let onOpen: (() => void) | undefined;
+
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Resolves when the stream has ended, with whether anything arrived. */
 function readStream(signal: AbortSignal): Promise<boolean> {
@@ -33,6 +39,7 @@ function readStream(signal: AbortSignal): Promise<boolean> {
         watchdog = setTimeout(end, SILENCE_MS);
         disconnectedSince.set(undefined);
         if (type !== 'ping') applyEvent(type, JSON.parse(event.data) as object);
+        onOpen?.();
       });
     }
     source.addEventListener('error', end);
@@ -55,22 +62,34 @@ async function follow(signal: AbortSignal) {
     disconnectedSince.set(isUp ? undefined : (disconnectedSince.get() ?? now()));
     const mustPoll = isUp && !hasWorked;
     if (mustPoll) applyEvent('reset', {});
-    await new Promise((resolve) => setTimeout(resolve, mustPoll ? POLL_MS : RETRY_MS));
+    await sleep(mustPoll ? POLL_MS : RETRY_MS);
   }
 }
 
-/** Returns a function that stops it. Hidden tabs pause: browsers allow only six connections to a server. */
-export function startLiveUpdates(): () => void {
-  let controller = new AbortController();
-  function restart() {
-    controller.abort();
+let controller: AbortController | undefined;
+
+/** Hidden tabs pause: browsers allow only six connections to a server. */
+function setLive(isWanted: boolean) {
+  if (!isWanted || document.hidden) {
+    controller?.abort();
+    controller = undefined;
+  } else if (!controller) {
     controller = new AbortController();
-    if (!document.hidden) void follow(controller.signal);
+    void follow(controller.signal);
   }
-  restart();
-  document.addEventListener('visibilitychange', restart);
-  return () => {
-    controller.abort();
-    document.removeEventListener('visibilitychange', restart);
-  };
+}
+
+/**
+ * Keeps the stream open while somebody is logged in. What is asked before it opens must be asked again, so
+ * it opens beside the renewal of the ticket, and the page waits a moment for it.
+ */
+export async function startLiveUpdates(renewal: Promise<void>) {
+  const update = () => setLive(session.get()?.isExpired === false);
+  const opened = new Promise<void>((resolve) => (onOpen = resolve));
+  setLive(!!storedTicket());
+  await renewal;
+  update();
+  session.subscribe(update);
+  document.addEventListener('visibilitychange', update);
+  if (controller) await Promise.race([opened, sleep(OPEN_MS)]);
 }

@@ -1,5 +1,4 @@
-import { reasonText } from '../i18n/reasons';
-import { ApiError, path, request } from './client';
+import { ApiError, path, request, translateOnRead } from './client';
 import { TEMPORARY } from './queries';
 import { session } from './session';
 import type { TaskStatus } from './types';
@@ -25,6 +24,6 @@ export async function finished<T = unknown>(answer: unknown): Promise<T> {
   }
   const outcome = task.exitstatus ?? '';
   if (!/^(OK$|WARNINGS)/.test(outcome))
-    throw new ApiError(500, reasonText(outcome, task.exitstatus_msg), {}, upid);
+    throw translateOnRead(new ApiError(500, outcome, {}, upid), 'message', task.exitstatus_msg);
   return task.result as T;
 }

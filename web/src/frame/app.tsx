@@ -1,9 +1,9 @@
 import { lazy, Suspense, useEffect } from 'react';
 import { Redirect, useLocation } from 'wouter';
-import { startLiveUpdates } from '../api/live';
 import { renewSession } from '../api/login';
 import { session } from '../api/session';
 import { language } from '../i18n';
+import { loadedPhrases } from '../i18n/reasons';
 import { useStore } from '../store';
 import { localAddress } from './address';
 import { Shell } from './shell';
@@ -15,7 +15,6 @@ const LoginAgain = lazy(async () => ({ default: (await import('../views/login/lo
 const RENEWAL_MS = 15 * 60_000;
 
 function KeepAlive() {
-  useEffect(startLiveUpdates, []);
   useEffect(() => {
     const timer = setInterval(() => void renewSession(), RENEWAL_MS);
     return () => clearInterval(timer);
@@ -27,6 +26,7 @@ export function App() {
   const current = useStore(session);
   // A new language renders all views again, and they keep their state.
   useStore(language);
+  useStore(loadedPhrases);
   const [path] = useLocation();
 
   if (path === '/login') {

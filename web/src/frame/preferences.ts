@@ -2,7 +2,7 @@
 import { request } from '../api/client';
 import { session } from '../api/session';
 import { type Language, language, matchLanguage } from '../i18n';
-import { loadReasons } from '../i18n/reasons';
+import { loadPhrases, loadReasons } from '../i18n/reasons';
 import { createStore } from '../store';
 
 const systemIsDark = matchMedia('(prefers-color-scheme: dark)');
@@ -21,10 +21,15 @@ const knownMessages = async () =>
     ? []
     : request<{ code: string; text: string }[]>('GET', '/messages').catch(() => []);
 
+const fetchPhrases = () =>
+  void knownMessages()
+    .then(loadPhrases)
+    .catch(() => undefined);
+
 async function applyLanguage() {
   const tag = matchLanguage([localStorage.getItem('language') ?? '', ...navigator.languages]);
   // If they cannot be loaded, the daemon's sentences stay in English.
-  if (tag !== 'en') await loadReasons(await knownMessages()).catch(() => undefined);
+  if (tag !== 'en') await loadReasons(fetchPhrases).catch(() => undefined);
   document.documentElement.lang = tag;
   language.set(tag);
 }

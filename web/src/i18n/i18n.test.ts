@@ -2,7 +2,7 @@ import { afterEach, expect, test } from 'vitest';
 import { catalogue, language, LANGUAGES, matchLanguage, type Translations } from '.';
 import { duration, size, sizeOf } from './format';
 import { phrases } from './phrases';
-import { loadReasons, reasonText } from './reasons';
+import { loadPhrases, loadReasons, reasonText } from './reasons';
 
 afterEach(() => language.set('en'));
 
@@ -64,7 +64,8 @@ test('a reason is translated completely or not at all', async () => {
 });
 
 test('a reason without a code is found by its wording', async () => {
-  await loadReasons([{ code: 'NODE_OFFLINE', text: "node '{node}' is offline" }]);
+  await loadReasons();
+  await loadPhrases([{ code: 'NODE_OFFLINE', text: "node '{node}' is offline" }]);
   const nested = "disk vda: node n2 can't reach it: node 'n2' is offline";
   expect(reasonText(nested)).toBe(nested);
   language.set('de');
@@ -76,8 +77,32 @@ test('a reason without a code is found by its wording', async () => {
   expect(reasonText('from a newer daemon')).toBe('from a newer daemon');
 });
 
-test('each phrase is found, and keeps its values', async () => {
+test.each([
+  [
+    "storage 'ceph': can't rename 'vm-1-a': it is a template",
+    "Speicher 'ceph': „'vm-1-a' umbenennen“ schlug fehl: es ist eine Vorlage",
+  ],
+  [
+    'ibm: cannot create a volume: LUN 3600 is write-protected; lift that on the array',
+    'ibm: „Volume anlegen“ schlug fehl: LUN 3600 ist schreibgeschützt; das am Array aufheben',
+  ],
+  [
+    "can't connect to multipathd: Connection refused",
+    '„mit multipathd verbinden“ schlug fehl: Verbindung abgelehnt',
+  ],
+  [
+    'volume ibm:vm-1-a: cannot read its snapshots: out of memory',
+    'Volume ibm:vm-1-a: „Snapshots lesen“ schlug fehl: kein Arbeitsspeicher frei',
+  ],
+])('the parts of a reason are translated: %s', async (english, german) => {
   await loadReasons();
+  await loadPhrases([{ code: 'ON_STORAGE', text: "storage '{storage}': {reason}" }]);
+  language.set('de');
+  expect(reasonText(english)).toBe(german);
+});
+
+test('each phrase is found, and keeps its values', async () => {
+  await loadPhrases();
   const filled = (text = '') => text.replace(/\{(\d+)\}/g, '<$1>');
   for (const [position, tag] of LANGUAGES.entries()) {
     language.set(tag);

@@ -1,5 +1,6 @@
 // The daemon sends a code beside the sentences that it knows (GET /messages). Others are found by their wording.
 import { language } from '.';
+import { createStore } from '../store';
 
 export interface Message {
   code: string;
@@ -10,22 +11,34 @@ export type ReasonTexts = Record<string, readonly [de: string, zh: string, uk: s
 
 const POSITION = { de: 0, zh: 1, uk: 2 } as const;
 let texts: ReasonTexts = {};
-let lookUp: ((sentence: string, position: number) => string) | undefined;
+let onFirstPhrase: (() => void) | undefined;
 
-/** English needs none of them. With `known`, a sentence that has a code is also found where an answer omits that. */
-export async function loadReasons(known: { code: string; text: string }[] = []) {
-  const [{ reasonTexts }, { phrases }, { phraseBook }] = await Promise.all([
-    import('./reason-texts'),
-    import('./phrases'),
-    import('./phrase-book'),
-  ]);
-  texts = reasonTexts;
-  lookUp = phraseBook([...phrases, ...known.map(({ code, text }) => [text, ...(texts[code] ?? [])])]);
+/** Views are rendered again when it has arrived. */
+export const loadedPhrases = createStore<((sentence: string, position: number) => string) | undefined>(
+  undefined,
+);
+
+/** English needs none of them. The phrases are large, so `onNeed` is called when the first one is wanted. */
+export async function loadReasons(onNeed?: () => void) {
+  texts = (await import('./reason-texts')).reasonTexts;
+  onFirstPhrase = onNeed;
+}
+
+/** With `known`, a sentence that has a code is also found where an answer omits that. */
+export async function loadPhrases(known: { code: string; text: string }[] = []) {
+  const [{ phrases }, { phraseBook }] = await Promise.all([import('./phrases'), import('./phrase-book')]);
+  loadedPhrases.set(
+    phraseBook([...phrases, ...known.map(({ code, text }) => [text, ...(texts[code] ?? [])])]),
+  );
 }
 
 function byWording(sentence: string): string {
   const tag = language.get();
-  if (tag === 'en' || !lookUp) return sentence;
+  if (tag === 'en' || !sentence.includes(' ')) return sentence;
+  onFirstPhrase?.();
+  onFirstPhrase = undefined;
+  const lookUp = loadedPhrases.get();
+  if (!lookUp) return sentence;
   const command = `${commandIn(sentence)} `;
   return lookUp(sentence.replaceAll(command, 'pvesm '), POSITION[tag]).replaceAll('pvesm ', command);
 }

@@ -1,6 +1,7 @@
 // The daemon lists the volumes while the browser still loads the page's code.
 import { lazy, Suspense } from 'react';
 import { useParams } from 'wouter';
+import { useApi } from '../../api';
 import { Loading } from '../../parts/feedback';
 import { PageSection } from '../../pf';
 import { useStorages } from '../storages/use-storages';
@@ -10,6 +11,7 @@ const StoragePage = lazy(async () => ({ default: (await import('./storage')).Sto
 
 function AskForVolumes({ site }: { site: Site }) {
   useVolumes(site);
+  useApi(`${site.route}/uses`, {}, { enabled: site.isWorking });
   return null;
 }
 

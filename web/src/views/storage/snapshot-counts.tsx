@@ -10,6 +10,13 @@ const PAGE = 200;
 /** Rows that only scroll past are not asked about. */
 const REST_MS = 300;
 
+export const useSnapshotCounts = ({ route, isWorking }: Site, start: number, isWanted: boolean) =>
+  useApi<Volume[]>(
+    `${route}/content`,
+    { details: 'snapshots', start, limit: PAGE },
+    { enabled: isWanted && isWorking },
+  );
+
 /** `position` is the volume's index in the daemon's list. */
 export function SnapshotCount({ site, volid, position }: { site: Site; volid: string; position: number }) {
   const start = position - (position % PAGE);
@@ -18,11 +25,7 @@ export function SnapshotCount({ site, volid, position }: { site: Site; volid: st
     const timer = setTimeout(() => setResting(true), REST_MS);
     return () => clearTimeout(timer);
   }, []);
-  const page = useApi<Volume[]>(
-    `${site.route}/content`,
-    { details: 'snapshots', start, limit: PAGE },
-    { enabled: isResting && site.isWorking },
-  );
+  const page = useSnapshotCounts(site, start, isResting);
   const count = page.data?.find((volume) => volume.volid === volid)?.snapshots;
   return count === 0 ? <span className="dim">{word('none')}</span> : count;
 }

@@ -17,7 +17,7 @@ import { type Kind, kindOf } from './kinds';
 import { PruneButton } from './prune';
 import { Selection } from './selection';
 import { type Site, useVolumes } from './site';
-import { useVolumesWithSnapshots } from './snapshot-counts';
+import { useSnapshotCounts, useVolumesWithSnapshots } from './snapshot-counts';
 import { t } from './texts';
 import { UploadDialog, uploadKinds } from './upload-dialog';
 import { ownerOf, type Uses, useUses } from './uses';
@@ -133,6 +133,8 @@ export function Volumes({ site, kind }: { site: Site; kind: Kind }) {
   const { data, error } = useVolumes(site);
   const [dropped, setDropped] = useState<File>();
   const takesFiles = uploadKinds(site).length > 0;
+  // The first rows will ask for them, but only once they are drawn.
+  useSnapshotCounts(site, 0, kind === 'volumes');
 
   function onDrag(event: DragEvent) {
     if (!takesFiles || !event.dataTransfer.types.includes('Files')) return;
