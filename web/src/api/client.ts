@@ -9,12 +9,13 @@ export type Params = Record<string, string | number | boolean | undefined>;
 export class ApiError extends Error {
   constructor(
     readonly status: number,
-    message: string,
+    /** `message` may be its translation. */
+    readonly english: string,
     readonly fields: Record<string, string> = {},
     /** The task that has failed. */
     readonly upid?: string,
   ) {
-    super(message);
+    super(english);
   }
 }
 

@@ -59,7 +59,7 @@ export function ScanField(props: Props) {
   const { node, data: rows, error, isRunning, repeat } = useScan(props);
   const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describeRow(row) })) ?? [];
   const isLong = choices.length > MAX_RADIOS;
-  const lacksCeph = !values.monhost && error?.message.includes('monhost');
+  const lacksCeph = !values.monhost && error?.english.includes('monhost');
 
   return (
     <TextField {...props} type="text" list={isLong ? id : undefined} help={undefined}>

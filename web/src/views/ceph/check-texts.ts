@@ -1,5 +1,6 @@
 // What Ceph's health checks mean for guests and what to do, by their codes.
 import { catalogue } from '../../i18n';
+import { reasonText } from '../../i18n/reasons';
 import type { Check } from './types';
 
 const text = catalogue({
@@ -95,5 +96,5 @@ const SAME_AS: Record<string, string> = {
 
 export function explain(check: Check): string {
   const key = SAME_AS[check.code] ?? check.code;
-  return text.has(key) ? text(key) : `${check.meaning} ${check.advice}`;
+  return text.has(key) ? text(key) : `${reasonText(check.meaning)} ${check.advice}`;
 }

@@ -2,6 +2,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { finished, request, useChange, useObstacle, type Params } from '../../api';
+import { reasonText } from '../../i18n/reasons';
 import { ActionButton } from '../../parts/actions';
 import { DataTable, type Column } from '../../parts/data-table';
 import { Dialog } from '../../parts/dialog';
@@ -25,7 +26,7 @@ const columns = (): Column<Evidence>[] => [
     cell: ({ application, because }) => (
       <>
         {application ?? t('notSure')}
-        <small>{because}</small>
+        <small>{reasonText(because)}</small>
       </>
     ),
   },
@@ -97,7 +98,7 @@ export function Repair({ check, storage }: { check: Check; storage?: string }) {
       {() => (
         <>
           {lines.map((line) => (
-            <p key={line}>{line}</p>
+            <p key={line}>{reasonText(line)}</p>
           ))}
           {pools.length > 0 && (
             <DataTable label={t('evidence')} columns={columns()} rows={pools} rowKey={({ pool }) => pool} />

@@ -142,7 +142,7 @@ export function DrainPage() {
       </Head>
       <PageSection>
         {state === 'open' && failure && (
-          <Issues issues={[{ key: '', state: 'failed', title: t('failed'), detail: failure }]} />
+          <Issues issues={[{ key: '', state: 'failed', title: t('failed'), detail: reasonText(failure) }]} />
         )}
         {state === 'draining' && upid && (
           <Section title={t('progress')}>

@@ -66,8 +66,8 @@ function Switches({ rows, mode }: { rows: Status[]; mode?: string }) {
 const issueOf = ({ code, object: name, summary, action }: Schema<'HaProblem'>): Issue => ({
   key: `${code} ${name}`,
   state: UNAVAILABLE.includes(code) ? 'off' : 'warning',
-  title: hazards.has(code) ? hazards(code, { name }) : summary,
-  detail: !hazards.has(code) && action,
+  title: hazards.has(code) ? hazards(code, { name }) : reasonText(summary),
+  detail: !hazards.has(code) && reasonText(action),
   action: code === 'HA_NO_CLUSTER' ? { label: t('toCluster'), to: '/cluster/members' } : undefined,
 });
 
