@@ -8,7 +8,7 @@ import type { PartialUpload } from '../../api/types';
 import { now } from '../../i18n/format';
 import { announce } from '../../parts/announce';
 import { createStore } from '../../store';
-import { outcomeOf, storageOf } from '../tasks/model';
+import { outcomeOf } from '../tasks/model';
 import type { TaskRow } from '../tasks/types';
 import { checksumParams } from './file-params';
 import { t } from './texts';
@@ -120,7 +120,7 @@ async function excuseFailedTries({ volid }: Upload) {
   const tasks = await request<TaskRow[]>('GET', '/cluster/tasks').catch(() => []);
   if ([...uploads.get().values()].some(({ error }) => error)) return;
   for (const task of tasks)
-    if (task.type === 'imgupload' && outcomeOf(task) === 'failed' && volid.startsWith(`${storageOf(task)}:`))
+    if (task.type === 'imgupload' && outcomeOf(task) === 'failed' && volid.startsWith(`${task.id}:`))
       markSeen(task.upid);
 }
 
