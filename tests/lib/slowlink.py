@@ -25,7 +25,8 @@ class SlowLink(socketserver.ThreadingTCPServer):
             while data := source.recv(1 << 18):
                 free_at = max(free_at, time.monotonic()) + len(data) / self.bytes_per_second
                 wire.put((free_at + self.round_trip / 2, data))
-                time.sleep(max(0, free_at - time.monotonic() - 0.02))  # a switch's buffer
+                pause = 0.001 if len(data) > 8192 else 0  # waking for each TLS record takes CPU time from both ends
+                time.sleep(max(pause, free_at - time.monotonic() - 0.02))  # a switch's buffer
         wire.put(None)
 
     @staticmethod
