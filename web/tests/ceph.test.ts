@@ -25,11 +25,15 @@ test('Repair shows its evidence and changes only what the button names', async (
   await button(page, 'Enable rbd on exports').click();
   await see(page, 'Solved');
 
-  // The refused attempt stays in the bar until it was seen.
-  const failure = page.getByRole('link', { name: 'Failed: Repair Ceph' });
-  await failure.click();
+  // The refused attempt was read in its dialog, so only the list of tasks has it.
+  await see(page.getByRole('contentinfo'), 'No task is running');
+  await page.goto('/tasks');
+  await page
+    .getByRole('row')
+    .filter({ hasText: 'Failed' })
+    .getByRole('link', { name: 'Repair Ceph' })
+    .click();
   await see(region(page, 'Task').getByRole('status'), 'other applications');
-  await gone(failure);
   await page.getByRole('link', { name: 'Try again' }).click();
   await see(page, 'Ceph reports no problems');
 });
