@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import { path, request, useApi, useObstacle } from '../../api';
+import { path, request, useApi, useApiEach, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
 import { list, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
@@ -40,6 +40,16 @@ function groupsOf(all: Lun[]): Group[] {
 }
 
 const useDetails = (name: string) => useApi<Schema<'VolumeGroup'>>(path`/cluster/vgs/${name}`);
+
+/** Nodes remember what is on a LUN, so only the group itself has its present lock manager. */
+function useGroups(luns: Lun[]): Group[] {
+  const groups = groupsOf(luns);
+  const details = useApiEach<Schema<'VolumeGroup'>>(groups.map(({ name }) => path`/cluster/vgs/${name}`));
+  return groups.map((group, index) => ({
+    ...group,
+    locking: details[index]?.data?.locking ?? group.locking,
+  }));
+}
 
 function GroupSpace({ name }: { name: string }) {
   const { data, error } = useDetails(name);
@@ -168,18 +178,20 @@ const columns = (): Column<Group>[] => [
 
 export function GroupsPage() {
   const obstacle = useObstacle()(MODIFY);
+  const san = useSan();
+  const groups = useGroups(san.data?.luns ?? []);
   return (
     <>
       <Head title={sanText('groups')} parent={{ label: 'SAN', to: '/san' }}>
         {t('help')}
       </Head>
       <PageSection>
-        <Loaded query={useSan()}>
+        <Loaded query={san}>
           {({ luns }) => (
             <DataTable
               label={sanText('groups')}
               columns={columns()}
-              rows={groupsOf(luns)}
+              rows={groups}
               rowKey={({ name }) => name}
               actions={(group) => actionsOf(group, luns.filter(isFree), obstacle)}
               empty={
