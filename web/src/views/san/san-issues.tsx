@@ -2,7 +2,6 @@ import { useEffect, useMemo } from 'react';
 import { reasonText } from '../../i18n/reasons';
 import { announce } from '../../parts/announce';
 import { Issues, type Issue } from '../../parts/issues';
-import { Ago } from '../../parts/time';
 import { causeText } from './cause-texts';
 import { findCauses } from './causes';
 import { lunPage, usePorts } from './queries';
@@ -28,11 +27,8 @@ export function SanIssues({ san, wwid }: { san: San; wwid?: string }) {
         key: title + advice,
         state: cause.isOutage ? 'failed' : 'warning',
         title,
-        detail: (
-          <>
-            {advice} {cause.since && <Ago time={cause.since} />}
-          </>
-        ),
+        detail: advice,
+        since: cause.since,
         action:
           lun && !wwid
             ? { label: t(cause.ports.length > 0 ? 'showPaths' : 'openLun'), to: lunPage(lun.wwid) }
