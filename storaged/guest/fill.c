@@ -113,6 +113,8 @@ static int add_drive(Qmp *q, json_object *block, json_object *node, json_object 
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
         row = json_ensure(rows, device, json_object_new_object);
         if (json_add_uint(row, "end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)) < 0 ||
+            json_add_bool01(row, "cached",
+                            !json_get_bool(json_get(json_get(block, "inserted"), "cache"), "direct", false)) < 0 ||
             json_add_bool01(row, "never-pauses", fill_never_pauses(block)) < 0 ||
             json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
                 return -ENOMEM;

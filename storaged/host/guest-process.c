@@ -44,6 +44,15 @@ int guest_process_get_start(pid_t pid, char **ret)
         return str_printf(ret, "%.36s/%s", boot, fields.items[STAT_START]);
 }
 
+uint64_t guest_process_get_written(pid_t pid)
+{
+        static const char key[] = "\nwrite_bytes:";
+        AUTO(freep) char *io = NULL;
+        const char *line = read_proc(pid, "io", &io, NULL) < 0 ? NULL : strstr(io, key);
+
+        return line ? strtoull(line + strlen(key), NULL, 10) : 0;
+}
+
 bool guest_process_is_younger(const char *started)
 {
         AUTO(freep) char *own = NULL;

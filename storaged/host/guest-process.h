@@ -14,6 +14,8 @@ int guest_process_list_qemu(const char *root, json_object *rows);
 int guest_process_get_start(pid_t pid, char **ret);
 /* Whether a process with this "started" began after the calling one. */
 bool guest_process_is_younger(const char *started);
+/* The bytes that it has written to storage, including those still in the page cache; 0: unknown. */
+uint64_t guest_process_get_written(pid_t pid);
 bool guest_process_is_qemu(pid_t pid);
 /* Writes "process PID (NAME)" and returns `buf`. NULL: it has ended, or is storaged or was started by it. */
 const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size);

@@ -186,6 +186,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->is_exact |= d->is_measured && end > f->end;
         f->end = MAX(f->end, end);
         d->is_written = d->is_drive = true;
+        d->is_cached = json_get_bool(row, "cached", false);
         d->is_policy_known |= json_get(row, "never-pauses") != NULL;
         d->never_pauses = json_get_bool(row, "never-pauses", d->never_pauses);
 }

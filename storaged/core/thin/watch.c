@@ -12,9 +12,11 @@
 #include "base/fault.h"
 #include "core/config/traits.h"
 #include "core/thin/extend.h"
+#include "host/guest-process.h"
 
 #define DISKSTATS "/proc/diskstats"
 #define SECTOR 512
+#define PAGE 4096
 #define FIRST_DELAY_USEC USEC_PER_SEC        /* assumed until an extension was measured */
 #define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
@@ -45,6 +47,18 @@ bool thin_note_failure(char **failure, const struct storaged_error *err)
 
 enum { STAT_READS, STAT_WRITES = 4, STAT_SECTORS_WRITTEN = 6, STAT_MAX };
 
+/* The device sees cached writes too late. Each page that the process has written may be a new cluster of this disk. */
+static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
+{
+        uint64_t n_pages = guest_process_get_written((pid_t) d->guest->process.pid) / PAGE;
+
+        if (n_pages > d->n_pages) {
+                d->fill.n_writes += n_pages - d->n_pages;
+                w->busy_usec = now;
+        }
+        d->n_pages = n_pages;
+}
+
 static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MAX], uint64_t now)
 {
         uint64_t usec = now - c->thin->counted_usec;
@@ -62,6 +76,8 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
                 d->is_written = true;
                 c->thin->busy_usec = now;
         }
+        if (d->guest && d->is_cached && !(d->guest->is_heard && d->alert[0]))
+                count_cached(c->thin, d, now);
         d->n_reads = stats[STAT_READS];
         d->n_writes = stats[STAT_WRITES];
         d->n_sectors = stats[STAT_SECTORS_WRITTEN];

@@ -50,11 +50,13 @@ typedef struct ThinDisk {
         char alert[THIN_NAME_MAX]; /* what its threshold's event calls it; "": none is set */
         ThinFill fill;
         uint64_t n_reads, n_writes, n_sectors; /* the kernel's counters when they were last read */
+        uint64_t n_pages;                      /* that its guest had written then, if it is cached */
         uint64_t wanted_usec;                  /* since when it has had to grow; or 0 */
         uint64_t retry_usec;
         bool is_counted, is_measured, is_listed;
         bool is_written;                    /* by its guest, or it may be at any time */
         bool is_drive;                      /* its guest has reported it as one, unlike the target of a mirror */
+        bool is_cached;                     /* its guest writes through the page cache */
         bool is_policy_known, never_pauses; /* see Need */
         bool is_behind;                     /* the device is suspended, or shorter than its volume */
         char *failure;                      /* why it could not grow; or NULL */

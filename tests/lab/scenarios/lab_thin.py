@@ -34,6 +34,13 @@ class Growth(ThinCase):
         guest.start(1)
         self.grows_before_it_is_full(guest)
 
+    def test_polling_sees_writes_that_are_still_in_the_page_cache(self):
+        self.run_on(1, "echo 0 > /proc/sys/vm/dirty_writeback_centisecs")
+        self.addCleanup(self.run_on, 1, "echo 500 > /proc/sys/vm/dirty_writeback_centisecs")
+        guest = self.filler(115, 28, options=",cache=unsafe")
+        guest.start(1)
+        self.grows_before_it_is_full(guest)
+
     def test_qemus_event_alone_is_enough(self):
         self.restart(1, NO_POLLING)
         guest = self.filler(102, 28, burst=4, has_events=True)
