@@ -111,7 +111,8 @@ bool unfinished_is_left(const Lvm *l, const VgLv *lv)
         return pid > 0 && start_of(pid) != start;
 }
 
-int unfinished_clean(Lvm *l, size_t *ret_n, struct storaged_error *err)
+int unfinished_clean(Lvm *l, int (*discard)(Lvm *l, const char *name, STORAGED_ERR), size_t *ret_n,
+                     struct storaged_error *err)
 {
         size_t n = 0;
 
@@ -120,10 +121,11 @@ int unfinished_clean(Lvm *l, size_t *ret_n, struct storaged_error *err)
                 int r;
 
                 if (!unfinished_is_left(l, &l->state.lvs[i]) || !lvm_is_ours(l, &l->state.lvs[i]) ||
-                    vg_has_tag(l->state.lvs[i].tags, UNFINISHED_FREE_TAG))
+                    vg_has_tag(l->state.lvs[i].tags, UNFINISHED_FREE_TAG) ||
+                    str_skip(l->state.lvs[i].name, REMOVED_PREFIX))
                         continue;
                 (void) snprintf(name, sizeof(name), "%s", l->state.lvs[i].name);
-                r = lvm_remove(l, name, err);
+                r = discard(l, name, err);
                 if (r < 0)
                         return r;
                 l->host->log(l->host->handle, STORAGED_LOG_INFO,

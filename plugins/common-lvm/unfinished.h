@@ -3,6 +3,7 @@
 /* LVs that are still being created, or removed. */
 #include "common-lvm/store.h"
 
+#define REMOVED_PREFIX "del-" /* of an LV that waits to be zeroed */
 #define UNFINISHED_TAG_MAX 192
 #define UNFINISHED_FREE_TAG "storaged-freeing" /* its snapshots go first, so unfinished_clean() leaves it */
 /* Releases up to 0.2.0 take an LV with this tag for another node's unfinished one: they neither use nor remove it. */
@@ -23,5 +24,5 @@ int unfinished_begin(Lvm *l, const char *name, STORAGED_ERR);
 int unfinished_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, STORAGED_ERR);
 /* Removes the tag: now it is a volume. */
 int unfinished_end(Lvm *l, const char *name, STORAGED_ERR);
-/* Removes LVs that dead processes of this node have left; *ret_n: how many. */
-int unfinished_clean(Lvm *l, size_t *ret_n, STORAGED_ERR);
+/* Passes the LVs that dead processes of this node have left to `discard`; *ret_n: how many. */
+int unfinished_clean(Lvm *l, int (*discard)(Lvm *l, const char *name, STORAGED_ERR), size_t *ret_n, STORAGED_ERR);

@@ -111,7 +111,7 @@ int lvm_clean_up(Lvm *l, struct storaged_error *err)
         int r = lvm_finish_frees(l, err);
 
         if (r == 0)
-                r = unfinished_clean(l, &n, err);
+                r = unfinished_clean(l, lvm_discard, &n, err);
         if (r == 0 && n > 0)
                 r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         return r == 0 ? chain_repair(l, err) : r;

@@ -23,7 +23,6 @@
 #include "lvm/template.h"
 
 #define CLEAR_STEP (UINT64_C(256) << 20)
-#define REMOVED_PREFIX "del-"
 #define REMOVING_TAG "storaged-removing/" /* + the node */
 
 /* Waits to keep the throughput below the limit. */

@@ -128,6 +128,20 @@ class Stopped(RoomCase):
             self.assertLess(self.mib(copy), 90)
             self.io(copy, "read -P 5 1G 50M")
 
+    def test_saferemove_zeroes_what_a_failed_or_killed_import_has_received(self):
+        left = "dd if=$(pvs --noheadings -o pv_name | xargs) bs=1M count=96 iflag=direct status=none | grep -ac SECRETSECRET || true"
+        start = f"pvesm import {self.thin} raw+size -"
+        self.sh(r"pvesm set ibm --saferemove 1; { printf '\0\0\0\2\0\0\0\0'; yes SECRETSECRET | head -c 20M; } > /run/part")
+        self.addCleanup(self.sh, "pvesm set ibm --saferemove 0")
+        self.refused(1, f"cat /run/part | {start}", "nothing was created")
+        self.assertEqual(self.sh(left), "0")
+        self.sh(f"setsid sh -c 'echo $$ > /run/import.pid; tail -c +1 -f /run/part | {start}' > /dev/null 2>&1 < /dev/null &")
+        wait_until(lambda: self.sh(left) != "0", "the data arrives", PATIENCE, 2)
+        self.sh("kill -9 $(lvs -o lv_tags ibm | sed -n 's|.*storaged-unfinished/n1/\\([0-9]*\\)/.*|\\1|p') -$(cat /run/import.pid)")
+        self.restart(1)
+        self.sh("pvesm alloc ibm 997 vm-997-next 4M; pvesm free ibm:vm-997-next")
+        self.assertEqual(self.sh(left), "0")
+
     def test_a_group_that_fills_up_keeps_nothing_of_the_copy(self):
         volume = self.raw(100)
         self.leave_free(80)
