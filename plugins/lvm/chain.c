@@ -221,6 +221,8 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct
         if (vg_find(&l->state, lv))
                 return error_set_param(err, -EEXIST, "snapshot", "volume %s:%s already has a snapshot \"%s\"",
                                        l->storage, vol->name, snap);
+        if (all->has_inner && layer_is_thin(l, vol->name))
+                return links_refuse_inner(l, vol->name, err);
         (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", vol->name);
         r = clear_way(l, vol, fresh, err);
         if (r == 0)

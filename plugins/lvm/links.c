@@ -59,7 +59,7 @@ static void complain(Links *all, const char *fmt, ...)
 }
 
 static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, char ret[static LVM_NAME_MAX],
-                    uint64_t *ret_bytes)
+                    uint64_t *ret_bytes, bool *ret_has_inner)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         ImageInfo info = { 0 };
@@ -75,6 +75,7 @@ static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, ch
                          l->vg, lv, info.has_data_file ? "a data file" : info.backing);
         else {
                 *ret_bytes = info.bytes;
+                *ret_has_inner = info.n_snapshots > 0;
                 return true;
         }
         return false;
@@ -183,7 +184,7 @@ bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX])
         ret[0] = '\0';
         if (!none || places_read(l, true, &places, NULL) < 0)
                 return false;
-        read_on(l, &places, lv, none, ret, &none->bytes);
+        read_on(l, &places, lv, none, ret, &none->bytes, &none->has_inner);
         return !none->why[0];
 }
 
@@ -196,11 +197,11 @@ static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < all->n; i++)
-                all->links[i].is_sound =
-                        read_on(l, &places, all->links[i].lv, all, all->links[i].on, &all->links[i].bytes);
+                all->links[i].is_sound = read_on(l, &places, all->links[i].lv, all, all->links[i].on,
+                                                 &all->links[i].bytes, &all->links[i].has_inner);
         (void) template_of(l, vol->name, all->base);
         if (!lv || !vg_has_tag(lv->tags, ROLLBACK_TAG))
-                read_on(l, &places, vol->name, all, all->on, &all->bytes);
+                read_on(l, &places, vol->name, all, all->on, &all->bytes, &all->has_inner);
         else if (!layer_get_tag(lv, ROLLBACK_TO_TAG, all->on))
                 stand_on_newest(all);
         links_sort(all);
@@ -220,6 +221,14 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
         if (r == 0)
                 *ret = TAKE(all);
         return r;
+}
+
+int links_refuse_inner(const Lvm *l, const char *lv, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "volume %s:%s has internal snapshots: delete them with `virsh snapshot-delete` or "
+                         "`qemu-img snapshot -d` first",
+                         l->storage, lv);
 }
 
 int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)

@@ -12,6 +12,7 @@ typedef struct Link {
         char lv[LVM_NAME_MAX], snap[LVM_NAME_MAX];
         char on[LVM_NAME_MAX]; /* the LV of its backing file; "" */
         bool is_sound;         /* its header is valid and names nothing outside of the volume group */
+        bool has_inner;        /* snapshots inside its image */
         bool is_deleting;      /* DELETING_TAG */
         uint64_t bytes;        /* virtual size */
         int64_t time_ms;       /* only for display */
@@ -22,6 +23,7 @@ typedef struct Links {
         size_t n;
         char on[LVM_NAME_MAX];   /* the LV of the volume's own backing file */
         uint64_t bytes;          /* the virtual size of the volume; 0: its header is not sound */
+        bool has_inner;          /* the volume has snapshots inside its image */
         char base[LVM_NAME_MAX]; /* the template that the oldest images are based on; or "" */
         char why[400];           /* why the chain is unknown; or "" */
 } Links;
@@ -30,6 +32,8 @@ typedef struct Links {
 int links_read(Lvm *l, STORAGED_VOL, Links **ret, STORAGED_ERR);
 /* The LV of the backing file of one image, or ""; false: unknown. */
 bool links_read_one(Lvm *l, const char *lv, char ret[static LVM_NAME_MAX]);
+/* -EBUSY for an LV with snapshots inside its image, which an overlay would hide and a merge would spoil. */
+int links_refuse_inner(const Lvm *l, const char *lv, STORAGED_ERR);
 /* -EIO if the chain is damaged, so nothing may be changed. */
 int links_need_sound(const Lvm *l, STORAGED_VOL, const Links *all, STORAGED_ERR);
 /* -EIO unless all backing files of this snapshot are snapshots of the volume. It may lie outside the volume's chain. */

@@ -152,6 +152,16 @@ static int pull_others(const Merge *m, const char *spared, struct storaged_error
         return r;
 }
 
+/* A commit would drop them, and a pull would leave them without the snapshot's data. */
+static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
+{
+        for (const Link *k = m->all->links; k < m->all->links + m->all->n; k++)
+                if (k->has_inner && str_eq(k->on, m->snapshot->lv))
+                        return links_refuse_inner(m->l, k->lv, err);
+        return m->all->has_inner && str_eq(m->all->on, m->snapshot->lv) ? links_refuse_inner(m->l, m->vol->name, err)
+                                                                        : 0;
+}
+
 static int merge(const Merge *m, const char *last, struct storaged_error *err)
 {
         int r = pull_others(m, last, err);
@@ -177,7 +187,7 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
         if (r == 0 && links_users(all, m.snapshot->lv, vol->name, &last) > 0)
                 r = links_need_own(m.l, vol, all, m.snapshot, err);
         r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
-        return r ?: merge(&m, last, err);
+        return r ?: refuse_inner_snapshots(&m, err) ?: merge(&m, last, err);
 }
 
 /* --- for a running QEMU */
@@ -217,6 +227,6 @@ int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, 
         if (r != 0)
                 return r;
         child = links_above(all, m.snapshot->lv, vol->name);
-        r = pull_others(&m, child, err);
+        r = refuse_inner_snapshots(&m, err) ?: pull_others(&m, child, err);
         return r < 0 || !child ? r : prepare_chain(&m, child, commits, err);
 }

@@ -52,7 +52,8 @@ static char *name_device(dev_t device)
 /* The same from the name of a link, for a device that is not active. */
 static char *name_link(const char *path)
 {
-        const char *map = str_skip(path, "/dev/mapper/"), *cluster = str_skip(path, "/dev/rbd-pve/");
+        const char *map = str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-");
+        const char *cluster = str_skip(path, "/dev/rbd-pve/");
         const char *image = cluster && strchr(cluster, '/') ? strchr(cluster, '/') + 1 : str_skip(path, "/dev/rbd/");
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 

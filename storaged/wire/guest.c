@@ -176,9 +176,13 @@ bool need_is_on(const Need *n, const char *volid)
 
 bool file_is_snapshot_of(const char *name, const char *volume_name)
 {
-        const char *rest = str_skip(name, "snap-");
+        const char *rest = str_skip(name, "snap-"), *lv = str_skip(name, "snap_");
         size_t len = strlen(volume_name);
 
+        if (lv && str_ends_with(lv, ".qcow2") && str_ends_with(volume_name, ".qcow2")) {
+                len -= strlen(".qcow2");
+                return strncmp(lv, volume_name, len) == 0 && lv[len] == '_';
+        }
         return rest && strlen(rest) > len + 1 && str_ends_with(rest, volume_name) &&
                rest[strlen(rest) - len - 1] == '-';
 }
@@ -188,7 +192,7 @@ static bool is_snapshot_of(const char *file, const char *volid)
         const char *name = volid_get_file_name(file);
         AUTO(freep) char *owner = NULL;
 
-        if (!str_skip(name, "snap-") || !file_is_snapshot_of(name, volid_get_file_name(volid)))
+        if (!str_skip(name, "snap") || !file_is_snapshot_of(name, volid_get_file_name(volid)))
                 return false;
         return str_printf(&owner, "%.*s%s", (int) (name - file), file, volid_get_file_name(volid)) < 0 ||
                volid_is_same(owner, volid);

@@ -108,7 +108,7 @@ int guest_add_need(Guest *g, Need *n);
 const char *volid_get_file_name(const char *volid);
 /* Whether the volume, which may be NULL, is on that storage. */
 bool volid_is_on(const char *volid, const char *storage);
-/* Whether that is the name of a file in the chain of the other: snap-NAME-vm-100-disk-0.qcow2. */
+/* Whether that is the name of a snapshot of the other: snap-NAME-vm-1-disk-0.qcow2, snap_vm-1-disk-0_NAME.qcow2. */
 bool file_is_snapshot_of(const char *name, const char *volume_name);
 const char *need_role_to_string(enum need_role role);
 /* The formats in which the guest's owner accepts it. */

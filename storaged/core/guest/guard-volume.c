@@ -95,21 +95,39 @@ static bool changes_chain(const VolumeJob *request)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
 
-        return storage_has_chains(s) && str_ends_with(request->volname, ".qcow2") &&
+        /* Its volumes keep their chains when the property is switched off. */
+        return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
+               str_ends_with(request->volname, ".qcow2") &&
                (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
                 is_op(request, VOLUME_ROLLBACK));
 }
 
+static int check_device_paths(const Guarded *g, const StorageConfig *s, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = NULL, *path = NULL;
+
+        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 ||
+            str_printf(&path, "%s/%s", dir, volid_get_file_name(g->volid)) < 0)
+                return error_oom(err);
+        return guard_check_paths(&g->guests, g->volid, path, err);
+}
+
 static int check_chain(Job *j, Guarded *g, struct storaged_error *err)
 {
-        const char *name = volid_get_file_name(g->volid);
+        const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
+        const char *name = volid_get_file_name(g->volid), *snap = json_get_string(g->request->args, "snapshot") ?: "";
+        const bool is_device = s->type->naming == STORAGED_NAMING_LVM;
         AUTO(freep) char *deleted = NULL;
+        int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
 
         if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
-                return guard_check_chain(&g->guests, g->volid, NULL, err);
-        if (str_printf(&deleted, "%.*ssnap-%s-%s", (int) (name - g->volid), g->volid,
-                       json_get_string(g->request->args, "snapshot") ?: "", name) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+                return r ?: guard_check_chain(&g->guests, g->volid, NULL, err);
+        if (is_device)
+                r = str_printf(&deleted, "%s:snap_%.*s_%s.qcow2", s->id, (int) (strrchr(name, '.') - name), name, snap);
+        else
+                r = str_printf(&deleted, "%.*ssnap-%s-%s", (int) (name - g->volid), g->volid, snap, name);
+        if (r < 0)
+                return error_oom(err);
         return job_find_overlays_beside(j, g->volid, &g->guests, err)
                        ?: guard_check_chain(&g->guests, g->volid, deleted, err);
 }

@@ -235,6 +235,18 @@ int guard_check_chain(const Inventory *v, const char *volid, const char *deleted
         return overlay ? refuse_overlay(overlay, volid, err) : 0;
 }
 
+int guard_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (need_is_drive(n) && need_is_on(n, volid) && n->path && !str_eq(n->path, path))
+                                return error_set(
+                                        err, -EBUSY,
+                                        "guest %s would not find a snapshot beside %s: change its disk to %s first",
+                                        g->id, n->path, path);
+        return 0;
+}
+
 /* Only a move pays for a look at all storages: a script may free thousands of volumes. */
 static int add_overlays(Job *j, const char *volid, enum guard_intent intent, Inventory *v, struct storaged_error *err)
 {

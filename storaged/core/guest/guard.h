@@ -27,6 +27,8 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
 int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err);
 /* Pure. The same for a change of the volume's chain of snapshots. `deleted` (or NULL): the id of a file that goes. */
 int guard_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err);
+/* Pure. -EBUSY if a guest opens the volume by another path: QEMU would look for its snapshots beside that one. */
+int guard_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err);
 
 /* Reads as much of the inventory as the intent needs, and checks it. `node` (or NULL): asks only that one. */
 int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err);

@@ -110,5 +110,38 @@ class Live(SnapshotCase):
         self.assertIn(guest.disk, guest.virsh("dumpxml"))
 
 
+class Stopped(SnapshotCase):
+    def test_a_saved_guest_resumes_on_the_new_layers(self):
+        guest = self.guest(Domain)
+        for action in ("add", "remove"):
+            guest.virsh("managedsave")
+            self.snapshot(guest, action, "s1")
+            guest.virsh("start")
+            self.assertEqual("_s1.qcow2" in guest.virsh("dumpxml"), action == "add")
+            guest.writes_on()
+        self.stop_and_check(guest)
+
+    def test_a_definition_that_would_miss_the_snapshot_is_refused(self):
+        guest = self.guest(Domain)
+        guest.kill()
+        xml, add = f"/share/{guest.name}.xml", f"pvesm snapshot add {guest.volume} s1"
+        self.run_on(1, f"sed 's|{guest.disk}|/dev/mapper/ibm-vm--{self.vmid}--disk--0.qcow2|' {xml} > /run/mapper.xml;"
+                       f" sed 's|<target|<backingStore/>&|' {xml} > /run/fixed.xml; pvesm set ibm --thin 0")
+        self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1")
+        for name, words in (("mapper", f"change its disk to {guest.disk}"), ("fixed", "<backingStore>")):
+            self.run_on(1, f"virsh undefine {guest.name}; virsh define /run/{name}.xml")
+            self.refused(1, add, words)
+        self.run_on(1, f"virsh undefine {guest.name}; {add}")
+        self.refused(1, "virsh create /run/fixed.xml", "does not match its snapshots")
+        self.run_on(1, f"virsh define {xml}")
+
+    def test_internal_snapshots_are_neither_hidden_nor_lost(self):
+        volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
+        self.run_on(1, f"pvesm snapshot add {volume} s1; pvesm activate {volume}; qemu-img snapshot -c inner {disk}")
+        self.refused(1, f"pvesm snapshot add {volume} s2", "internal snapshots")
+        self.refused(1, f"pvesm snapshot remove {volume} s1", "internal snapshots")
+        self.run_on(1, f"pvesm activate {volume}; qemu-img snapshot -d inner {disk}; pvesm snapshot remove {volume} s1; pvesm free {volume}")
+
+
 if __name__ == "__main__":
     main()
