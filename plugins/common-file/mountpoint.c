@@ -301,3 +301,22 @@ int mount_detach(const char *path, STORAGED_ERR)
                 return 0;
         return error_set(err, -errno, "cannot detach the mount from '%s': %s", path, strerror(errno));
 }
+
+/* --- options */
+
+bool mount_has_option(const char *list, const char *option, size_t n)
+{
+        for (const char *p = list; *p; p += *p == ',') {
+                size_t k = strcspn(p, ",");
+
+                if (k == n && memcmp(p, option, n) == 0)
+                        return true;
+                p += k;
+        }
+        return false;
+}
+
+bool mount_is_read_only(const MountInfo *m)
+{
+        return mount_has_option(m->options, "ro", 2);
+}

@@ -45,3 +45,7 @@ int mount_make(const char *path, const MountPlan *plan, bool may_create, STORAGE
 int mount_end(const char *path, STORAGED_ERR);
 /* Detaches the mount at once (a lazy unmount), even if its server is dead. Open files stay open. */
 int mount_detach(const char *path, STORAGED_ERR);
+
+/* Whether the list, separated by commas, has the first `n` bytes of `option` as one of its items. */
+bool mount_has_option(const char *list, const char *option, size_t n);
+bool mount_is_read_only(const MountInfo *m);

@@ -134,14 +134,14 @@ static int find_mount_port(Server *s, uint64_t deadline_ms, uint16_t *ret, STORA
                 return error_set_param(
                         err, -EPROTONOSUPPORT, "server",
                         "NFS server '%s' has no MOUNT service, so it can't list its exports (is it NFSv4 only?)",
-                        s->name);
+                        s->remote.name);
         return r;
 }
 
 int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, STORAGED_ERR)
 {
         AUTO(export_question_deinit) ExportQuestion q = { 0 };
-        const ServerAddr *addr = NULL;
+        const RemoteAddr *addr = NULL;
         struct rpc_context *rpc;
         uint16_t port = 0;
         int r;
@@ -149,7 +149,7 @@ int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, S
         r = find_mount_port(s, deadline_ms, &port, err);
         if (r < 0)
                 return r;
-        r = server_connect(s, port, "MOUNT", deadline_ms, &addr, err);
+        r = remote_connect(&s->remote, port, "MOUNT", deadline_ms, &addr, err);
         if (r < 0)
                 return r;
         rpc = rpc_init_context();
@@ -166,7 +166,7 @@ int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, S
                 return error_set_param(err, r, "server",
                                        "the MOUNT service of NFS server '%s' (%s, port %u) doesn't list its exports: "
                                        "%s; check rpc.mountd there, and the firewall",
-                                       s->name, addr->text, port, strerror(-r));
+                                       s->remote.name, addr->text, port, strerror(-r));
         if (q.n_rows > 1)
                 qsort(q.rows, q.n_rows, sizeof(*q.rows), compare_rows);
         for (size_t i = 0; i < q.n_rows && r == 0; i++)

@@ -51,7 +51,7 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
                                fencing_get(f, "member"),
                                fencing_get(f, "addresses"),
                                l->export_path,
-                               l->server->name,
+                               l->server->remote.name,
                                dirs ? dirs[0] : NULL,
                                dirs ? dirs[1] : NULL,
                                NULL };

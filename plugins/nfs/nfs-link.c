@@ -109,7 +109,7 @@ static int find_ports(Link *l, uint32_t version, uint64_t deadline_ms, uint16_t 
                         return error_set_param(err, -EPROTONOSUPPORT, "server",
                                                "NFS server '%s' has no MOUNT service, which NFSv3 needs: start "
                                                "rpc.mountd there, or add vers=4 to the options",
-                                               l->server->name);
+                                               l->server->remote.name);
         }
         if (version == 3 && !port) {
                 r = portmap_lookup(l->server, NFS_PROGRAM, NFS_V3, deadline_ms, &port, err);
@@ -174,7 +174,7 @@ static struct nfs_context *new_context(uint32_t version, uint16_t port, uint16_t
 
 static int mount_error(const Link *l, int r, uint32_t version, uint16_t port, const char *said, STORAGED_ERR)
 {
-        const char *name = l->server->name, *e = l->export_path;
+        const char *name = l->server->remote.name, *e = l->export_path;
 
         if (r == -ENOENT)
                 return error_set_param(
@@ -223,7 +223,7 @@ static bool is_unknown_export(Link *l, uint16_t mount_port, uint64_t deadline_ms
 
 static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED_ERR)
 {
-        const ServerAddr *addr = NULL;
+        const RemoteAddr *addr = NULL;
         uint16_t port = 0, mount_port = 0;
         Call c = { 0 };
         int r;
@@ -232,11 +232,11 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
         if (r < 0)
                 return r;
         if (version == 3) {
-                r = server_connect(l->server, mount_port, "MOUNT", deadline_ms, &addr, err);
+                r = remote_connect(&l->server->remote, mount_port, "MOUNT", deadline_ms, &addr, err);
                 if (r < 0)
                         return r;
         }
-        r = server_connect(l->server, port, "NFS", deadline_ms, &addr, err);
+        r = remote_connect(&l->server->remote, port, "NFS", deadline_ms, &addr, err);
         if (r < 0)
                 return r;
         (void) snprintf(l->addr, sizeof(l->addr), "%s", addr->text);
@@ -420,13 +420,13 @@ int link_check(Link *l, STORAGED_ERR)
                 return error_set_param(err, r, "server",
                                        "NFS server '%s' (%s) does not answer for export '%s' within %.1f s: it is down "
                                        "or hangs, or the network is broken; check the server",
-                                       l->server->name, l->addr, l->export_path, WAIT_SILENCE_MS / 1000.0);
+                                       l->server->remote.name, l->addr, l->export_path, WAIT_SILENCE_MS / 1000.0);
         if (r < 0 && !l->nfs)
                 return link_open(l, err) < 0 ? (err ? err->code : r) : 0;
         if (r < 0)
                 return error_set_param(err, r, "export",
                                        "NFS server '%s' (%s) denies access to the root of export '%s': %s",
-                                       l->server->name, l->addr, l->export_path, strerror(-r));
+                                       l->server->remote.name, l->addr, l->export_path, strerror(-r));
         return 0;
 }
 

@@ -49,8 +49,8 @@ bool mount_is_of(const MountInfo *m, const Server *s, const char *export_path)
                 return false;
         if (is_same_export(m->source, wanted))
                 return true;
-        for (size_t i = 0; i < s->n_addrs; i++)
-                if (strcmp(m->addr, s->addrs[i].text) == 0)
+        for (size_t i = 0; i < s->remote.n_addrs; i++)
+                if (strcmp(m->addr, s->remote.addrs[i].text) == 0)
                         return true;
         return false;
 }
@@ -94,7 +94,7 @@ bool same_export(Link *ours, const char *options, const char *addr)
         char root[] = "/";
         bool is_same = false;
 
-        if (server_init(&s, ours->server->host, addr, options, NULL) < 0)
+        if (server_init(&s, ours->server->remote.host, addr, options, NULL) < 0)
                 return false;
         link_prefer(&theirs, ours->version);
         for (unsigned i = 0; i < TRIES && !is_same; i++) {
@@ -116,23 +116,6 @@ bool same_export(Link *ours, const char *options, const char *addr)
  * that the kernel neither negotiates (rsize) nor omits (nconnect=1, bg).
  */
 
-static bool has_option(const char *list, const char *option, size_t n)
-{
-        for (const char *p = list; *p; p += *p == ',') {
-                size_t k = strcspn(p, ",");
-
-                if (k == n && memcmp(p, option, n) == 0)
-                        return true;
-                p += k;
-        }
-        return false;
-}
-
-bool mount_is_read_only(const MountInfo *m)
-{
-        return has_option(m->options, "ro", 2);
-}
-
 /* "4" matches 4.0, 4.1 and 4.2. */
 static bool has_version(const char *list, const char *version, size_t n)
 {
@@ -141,7 +124,7 @@ static bool has_version(const char *list, const char *version, size_t n)
 
         for (size_t i = 0; i < sizeof(minors) / sizeof(minors[0]); i++) {
                 (void) snprintf(text, sizeof(text), "vers=%.*s%s", (int) n, version, minors[i]);
-                if (has_option(list, text, strlen(text)))
+                if (mount_has_option(list, text, strlen(text)))
                         return true;
         }
         return false;
@@ -167,7 +150,7 @@ bool options_find_missing(const char *wanted, const char *mounted, char *ret, si
 
         for (const char *p = wanted; *p; p += *p == ',') {
                 size_t n = strcspn(p, ","), k = 0;
-                bool is_there = !is_comparable(p, n) || has_option(mounted, p, n);
+                bool is_there = !is_comparable(p, n) || mount_has_option(mounted, p, n);
 
                 for (size_t i = 0; k == 0 && i < sizeof(versions) / sizeof(versions[0]); i++)
                         if (strncmp(p, versions[i], strlen(versions[i])) == 0 && p[strlen(versions[i])] >= '0' &&

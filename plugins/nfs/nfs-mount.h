@@ -8,7 +8,6 @@
 
 /* The NFS version, 3 or 4; 0: not an NFS mount. */
 uint32_t mount_version(const MountInfo *m);
-bool mount_is_read_only(const MountInfo *m);
 /* Whether this is a mount of an export with that path, of any server. */
 bool mount_is_of_export(const MountInfo *m, const char *export_path);
 /* Whether this is a mount of this export, with the server's name or one of its known addresses. */

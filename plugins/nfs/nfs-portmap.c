@@ -80,11 +80,11 @@ static void on_portmap_connected(struct rpc_context *rpc, int status, void *data
 int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadline_ms, uint16_t *ret, STORAGED_ERR)
 {
         PortQuestion q = { .program = program, .version = version };
-        const ServerAddr *addr = NULL;
+        const RemoteAddr *addr = NULL;
         struct rpc_context *rpc;
         int r;
 
-        r = server_connect(s, SERVER_PORT_PORTMAP, "portmapper", deadline_ms, &addr, err);
+        r = remote_connect(&s->remote, SERVER_PORT_PORTMAP, "portmapper", deadline_ms, &addr, err);
         if (r < 0)
                 return r;
         rpc = rpc_init_context();
@@ -101,7 +101,7 @@ int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadl
                 return error_set_param(err, r, "server",
                                        "the portmapper of NFS server '%s' (%s, port %d) does not answer: %s; check "
                                        "rpcbind there, or set port= and mountport= in the options",
-                                       s->name, addr->text, SERVER_PORT_PORTMAP, strerror(-r));
+                                       s->remote.name, addr->text, SERVER_PORT_PORTMAP, strerror(-r));
         if (q.port == 0 || q.port > 65535)
                 return PORTMAP_E_ABSENT;
         *ret = (uint16_t) q.port;
@@ -110,8 +110,8 @@ int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadl
 
 bool portmap_is_silent(Server *s)
 {
-        const ServerAddr *addr;
+        const RemoteAddr *addr;
 
-        return server_connect(s, SERVER_PORT_PORTMAP, "portmapper", wait_now_ms() + WAIT_SILENCE_MS / 2, &addr, NULL) ==
-               -ETIMEDOUT;
+        return remote_connect(&s->remote, SERVER_PORT_PORTMAP, "portmapper", wait_now_ms() + WAIT_SILENCE_MS / 2, &addr,
+                              NULL) == -ETIMEDOUT;
 }

@@ -7,26 +7,7 @@
 #include "nfs/nfs-wait.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <poll.h>
-#include <time.h>
-
-uint64_t wait_now_ms(void)
-{
-        struct timespec t;
-
-        (void) clock_gettime(CLOCK_MONOTONIC, &t);
-        return (uint64_t) t.tv_sec * 1000u + (uint64_t) t.tv_nsec / 1000000u;
-}
-
-int wait_left_ms(uint64_t deadline_ms)
-{
-        uint64_t now = wait_now_ms();
-
-        if (now >= deadline_ms)
-                return 0;
-        return deadline_ms - now > INT_MAX ? INT_MAX : (int) (deadline_ms - now);
-}
 
 int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t silence_ms, uint64_t deadline_ms)
 {

@@ -20,11 +20,12 @@
 #include <storaged/plugin.h>
 
 #include "common-file/filestore.h"
+#include "common-file/mount-probe.h"
+#include "common-file/store-mount.h"
 #include "nfs/nfs-fencing.h"
 #include "nfs/nfs-link.h"
 #include "nfs/nfs-mount.h"
 #include "nfs/nfs-server.h"
-#include "nfs/nfs-stale.h"
 #include "nfs/nfs-wait.h"
 
 typedef struct Nfs {
@@ -64,32 +65,10 @@ static bool is_our_export(Nfs *n, const MountInfo *m)
 {
         if (mount_is_of(m, &n->server, n->export_path))
                 return true;
-        if (server_resolve(&n->server, wait_now_ms() + WAIT_SILENCE_MS, NULL) == 0 &&
+        if (remote_resolve(&n->server.remote, wait_now_ms() + WAIT_SILENCE_MS, NULL) == 0 &&
             mount_is_of(m, &n->server, n->export_path))
                 return true;
         return mount_is_of_export(m, n->export_path) && m->addr[0] && same_export(&n->link, n->options, m->addr);
-}
-
-/*
- * An automount only mounts on access. `may_trigger`: the server has answered, so accessing it won't hang. Returns 1 and
- * the mount in *m; 0: nothing is mounted.
- */
-static int find_behind_automount(const Nfs *n, bool may_trigger, MountInfo *m, STORAGED_ERR)
-{
-        AUTO(closep) int fd = -EBADF;
-        int r;
-
-        if (!may_trigger)
-                return 0;
-        fd = open(n->fs.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd < 0)
-                return error_set_param(
-                        err, -errno, "path",
-                        "storage '%s': the automount on '%s' (%s) mounts nothing: %s; check its unit or map",
-                        n->fs.storage, n->fs.path, m->source, strerror(errno));
-        mount_info_deinit(m);
-        r = mount_find(MOUNT_TABLE, n->fs.path, m, err);
-        return r == 1 && strcmp(m->type, "autofs") == 0 ? 0 : r;
 }
 
 /* 1 and *ret: our export is mounted; 0: nothing is mounted. Any other mount is an error. */
@@ -98,9 +77,7 @@ static int find_mount(Nfs *n, bool may_trigger, MountInfo *ret, STORAGED_ERR)
         AUTO(mount_info_deinit) MountInfo m = { 0 };
         int r;
 
-        r = mount_find(MOUNT_TABLE, n->fs.path, &m, err);
-        if (r == 1 && strcmp(m.type, "autofs") == 0)
-                r = find_behind_automount(n, may_trigger, &m, err);
+        r = store_mount_find(&n->fs, may_trigger, &m, err);
         if (r <= 0) {
                 remember_mount(n, NULL);
                 return r;
@@ -109,7 +86,8 @@ static int find_mount(Nfs *n, bool may_trigger, MountInfo *ret, STORAGED_ERR)
                 return error_set_param(err, -EBUSY, "path",
                                        "storage '%s': '%s' (%s) is mounted on '%s', not NFS export '%s' of "
                                        "'%s': unmount it, or choose another path",
-                                       n->fs.storage, m.source, m.type, n->fs.path, n->export_path, n->server.name);
+                                       n->fs.storage, m.source, m.type, n->fs.path, n->export_path,
+                                       n->server.remote.name);
         remember_mount(n, &m);
         link_prefer(&n->link, mount_version(&m));
         *ret = m;
@@ -236,7 +214,7 @@ static int nfs_check_config(const struct storaged_host *host, const struct stora
         if (!export_path || export_path[0] != '/')
                 return error_set_param(err, -EINVAL, "export",
                                        "export '%s' must be an absolute path: `pvesm scan nfs %s` lists the exports",
-                                       export_path ? export_path : "", s.name);
+                                       export_path ? export_path : "", s.remote.name);
         return filestore_check_config(config, err);
 }
 
@@ -312,18 +290,6 @@ static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
-/* After a failed activation: unmounts, and removes the mount point if we have created it. */
-static void undo_mount(Nfs *n, bool was_there)
-{
-        struct storaged_error why = STORAGED_ERROR_INIT;
-
-        filestore_release_mount(&n->fs);
-        if (mount_end(n->fs.path, &why) < 0)
-                n->fs.host->log(n->fs.host->handle, STORAGED_LOG_WARNING, "storage %s: %s", n->fs.storage, why.text);
-        else if (!was_there)
-                (void) rmdir(n->fs.path);
-}
-
 /* As find_mount(), but unmounts a stale one. Not lazily: a guest that still runs on it would go unnoticed. */
 static int find_fresh_mount(Nfs *n, MountInfo *ret, STORAGED_ERR)
 {
@@ -371,7 +337,7 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
         if (r == 0)
                 r = filestore_activate(&n->fs, err);
         if (r < 0 && !was_mounted)
-                undo_mount(n, was_there);
+                store_mount_undo(&n->fs, was_there);
         return r;
 }
 
@@ -449,7 +415,7 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         if (r < 0)
                 return error_set(err, r,
                                  "storage '%s': can't get the free space of export '%s' from NFS server '%s': %s",
-                                 n->fs.storage, n->export_path, n->server.name, strerror(-r));
+                                 n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
         s.total_bytes = space.total_bytes;
         s.avail_bytes = space.avail_bytes;
         s.used_bytes = space.used_bytes;
@@ -487,13 +453,13 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
                 r = st.status;
         if (r < 0)
                 return error_set(err, r, "storage '%s': can't read the root of export '%s' on NFS server '%s': %s",
-                                 n->fs.storage, n->export_path, n->server.name, strerror(-r));
+                                 n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
         r = filestore_mark(&n->fs, spec, &id.mark, &why);
         if (r < 0 && r != -EROFS) /* a read-only export takes no mark, and is known by its id alone */
                 return error_set_param(err, r, why.param, "%s", why.text);
         (void) snprintf(id.id, sizeof(id.id), "%.200s fileid %llu", n->export_path, (unsigned long long) st.st.nfs_ino);
-        (void) snprintf(id.detail, sizeof(id.detail), "%.80s:%.80s at %.46s, NFSv%u", n->server.name, n->export_path,
-                        n->link.addr, n->link.version);
+        (void) snprintf(id.detail, sizeof(id.detail), "%.80s:%.80s at %.46s, NFSv%u", n->server.remote.name,
+                        n->export_path, n->link.addr, n->link.version);
         *ret = id;
         return 0;
 }
@@ -561,7 +527,9 @@ static int scan_v4_root(Server *s, ScanRows *rows, STORAGED_ERR)
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = tree->ops->list(tree, "", 0, give_directory, rows);
-        return r < 0 ? error_set(err, r, "can't list the NFSv4 root of NFS server '%s': %s", s->name, strerror(-r)) : r;
+        return r < 0 ? error_set(err, r, "can't list the NFSv4 root of NFS server '%s': %s", s->remote.name,
+                                 strerror(-r))
+                     : r;
 }
 
 static int scan_port(const struct storaged_config *args, const char *key, uint16_t *ret, STORAGED_ERR)

@@ -17,6 +17,10 @@ ASSEMBLED = {
     "STORAGE_FULL": ["it is %%% full"], "STORAGE_PATHS_LOST": ["node % has %", " of %", " paths to LUN %"],
     "STORAGE_ID_INVALID": ["invalid storage id '%': "],
     "NOT_A_MOUNT_POINT": ["% is not a mount point%; mount it, or set is_mountpoint to no"],
+    "NFS_PORT_SILENT": ["% server '%' (%) does not answer on port % (%) within % s: check that it is running, "
+                        "and the network and firewalls in between"],
+    "NFS_PORT_CLOSED": ["% server '%' (%) refuses connections on port % (%): check that its % service is running"],
+    "NFS_UNREACHABLE": ["cannot connect to % server '%' (%), port % (%): %"], "NFS_UNRESOLVED": ["cannot resolve % server '%': %"],
     "CEPH_CONNECT_FAILED": ["can't %: %", "connect to the Ceph cluster as client.%"],
     "CEPH_READ_FAILED": ["can't %: %", "read pool '%'"], "CEPH_READ_TIMEOUT": ["could not % within % s: %", "read pool '%'"],
     "CLOCK_BEHIND": ["its clock is % s % that of '%' (to within % s)", "behind"], "CLOCK_AHEAD": ["ahead of"],

@@ -10,7 +10,6 @@
 #include "nfs/nfs-mount.c"
 #include "nfs/nfs-portmap.c"
 #include "nfs/nfs-server.c"
-#include "nfs/nfs-stale.c"
 #include "nfs/nfs-tree.c"
 #include "nfs/nfs-wait.c"
 #include "nfs/nfs.c"

@@ -46,7 +46,7 @@ static void server_reads_version_and_ports(void **state)
         assert_int_equal(s.version, 4);
         assert_int_equal(s.port, 12049);
         assert_int_equal(s.mount_port, 20);
-        assert_int_equal(s.family, AF_INET6);
+        assert_int_equal(s.remote.family, AF_INET6);
 }
 
 static void options_that_are_not_in_effect(void **state)
@@ -149,14 +149,14 @@ static void names_are_resolved_by_the_host(void **state)
         resolver_result = 0;
         resolver_says = "192.0.2.7      STREAM nas.example\n192.0.2.7      DGRAM  \n2001:db8::7     STREAM \n";
         assert_int_equal(server_init(&s, &host, "nas", "", NULL), 0);
-        assert_int_equal(server_resolve(&s, wait_now_ms() + 1000, NULL), 0);
-        assert_int_equal(s.n_addrs, 2);
-        assert_string_equal(s.addrs[0].text, "192.0.2.7");
-        assert_string_equal(s.addrs[1].text, "2001:db8::7");
+        assert_int_equal(remote_resolve(&s.remote, wait_now_ms() + 1000, NULL), 0);
+        assert_int_equal(s.remote.n_addrs, 2);
+        assert_string_equal(s.remote.addrs[0].text, "192.0.2.7");
+        assert_string_equal(s.remote.addrs[1].text, "2001:db8::7");
         resolver_says = "";
-        assert_int_equal(server_resolve(&s, wait_now_ms() + 1000, NULL), 0); /* still believed */
-        server_forget(&s);
-        assert_int_equal(server_resolve(&s, wait_now_ms() + 1000, NULL), -ENXIO);
+        assert_int_equal(remote_resolve(&s.remote, wait_now_ms() + 1000, NULL), 0); /* still believed */
+        remote_forget(&s.remote);
+        assert_int_equal(remote_resolve(&s.remote, wait_now_ms() + 1000, NULL), -ENXIO);
 }
 
 static void proto_chooses_the_family(void **state)
@@ -167,9 +167,9 @@ static void proto_chooses_the_family(void **state)
         resolver_result = 0;
         resolver_says = "192.0.2.7 STREAM nas\n2001:db8::7 STREAM \n";
         assert_int_equal(server_init(&s, &host, "nas", "proto=tcp6", NULL), 0);
-        assert_int_equal(server_resolve(&s, wait_now_ms() + 1000, NULL), 0);
-        assert_int_equal(s.n_addrs, 1);
-        assert_string_equal(s.addrs[0].text, "2001:db8::7");
+        assert_int_equal(remote_resolve(&s.remote, wait_now_ms() + 1000, NULL), 0);
+        assert_int_equal(s.remote.n_addrs, 1);
+        assert_string_equal(s.remote.addrs[0].text, "2001:db8::7");
 }
 
 static void dead_name_service_is_told(void **state)
@@ -180,7 +180,7 @@ static void dead_name_service_is_told(void **state)
         (void) state;
         resolver_result = -ETIMEDOUT;
         assert_int_equal(server_init(&s, &host, "nas", "", NULL), 0);
-        assert_int_equal(server_resolve(&s, wait_now_ms() + 1000, &err), -ETIMEDOUT);
+        assert_int_equal(remote_resolve(&s.remote, wait_now_ms() + 1000, &err), -ETIMEDOUT);
         assert_non_null(strstr(err.text, "name service"));
         resolver_result = 0;
 }
@@ -287,7 +287,7 @@ static void mount_of_same_export_is_recognised(void **state)
         assert_false(mount_is_of(&m, &named, "/srv/y"));
         assert_false(mount_is_of(&m, &named, "/srv"));
         assert_false(mount_is_of(&m, &address, "/srv/x")); /* its addresses are not known yet */
-        assert_int_equal(server_resolve(&address, wait_now_ms() + 1000, NULL), 0);
+        assert_int_equal(remote_resolve(&address.remote, wait_now_ms() + 1000, NULL), 0);
         assert_true(mount_is_of(&m, &address, "/srv/x"));
         assert_false(mount_is_of(&m, &address, "/srv/y"));
         assert_true(mount_is_of(&m6, &six, "/x"));
@@ -425,7 +425,7 @@ static void silent_address_ends_at_the_deadline(void **state)
         socklen_t len = sizeof(a);
         AUTO(server_deinit) Server s = { 0 };
         struct storaged_error err = STORAGED_ERROR_INIT;
-        const ServerAddr *got = NULL;
+        const RemoteAddr *got = NULL;
         int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), fillers[4];
         uint64_t t0;
 
@@ -440,7 +440,7 @@ static void silent_address_ends_at_the_deadline(void **state)
         }
         assert_int_equal(server_init(&s, &host, "127.0.0.1", "", NULL), 0);
         t0 = wait_now_ms();
-        assert_int_equal(server_connect(&s, ntohs(a.sin_port), "NFS", t0 + 300, &got, &err), -ETIMEDOUT);
+        assert_int_equal(remote_connect(&s.remote, ntohs(a.sin_port), "NFS", t0 + 300, &got, &err), -ETIMEDOUT);
         assert_in_range(wait_now_ms() - t0, 250, yardstick_allows_ms(2000));
         assert_non_null(strstr(err.text, "127.0.0.1"));
         for (size_t i = 0; i < 4; i++)
@@ -452,25 +452,25 @@ static void closed_port_is_refused_at_once(void **state)
 {
         AUTO(server_deinit) Server s = { 0 };
         struct storaged_error err = STORAGED_ERROR_INIT;
-        const ServerAddr *got = NULL;
+        const RemoteAddr *got = NULL;
 
         (void) state;
         assert_int_equal(server_init(&s, &host, "127.0.0.1", "", NULL), 0);
-        assert_int_equal(server_connect(&s, 1, "NFS", wait_now_ms() + 2000, &got, &err), -ECONNREFUSED);
+        assert_int_equal(remote_connect(&s.remote, 1, "NFS", wait_now_ms() + 2000, &got, &err), -ECONNREFUSED);
         assert_non_null(strstr(err.text, "port 1"));
 }
 
 static void first_address_that_answers_wins(void **state)
 {
         AUTO(server_deinit) Server s = { 0 };
-        const ServerAddr *got = NULL;
+        const RemoteAddr *got = NULL;
 
         (void) state;
         need_server();
         resolver_says = "127.0.0.9 STREAM nas\n::1 STREAM\n";
         assert_int_equal(server_init(&s, &host, "nas", "", NULL), 0);
-        assert_int_equal(server_connect(&s, (uint16_t) lab_port, "NFS", wait_now_ms() + 2000, &got, NULL), 0);
-        assert_true(got == &s.addrs[0] || got == &s.addrs[1]);
+        assert_int_equal(remote_connect(&s.remote, (uint16_t) lab_port, "NFS", wait_now_ms() + 2000, &got, NULL), 0);
+        assert_true(got == &s.remote.addrs[0] || got == &s.remote.addrs[1]);
 }
 
 /* --- the connection */

@@ -3,7 +3,7 @@
  * libnfs gets new file handles with each connection, so only the mount itself shows that the kernel's are stale. Its
  * request may queue behind the guests' writes, or wait for the kernel to reconnect, so a thread makes it.
  */
-#include "nfs/nfs-stale.h"
+#include "common-file/mount-probe.h"
 
 #include <errno.h>
 #include <fcntl.h>
