@@ -2,12 +2,15 @@
 # COUNT_SCALE: a tenth in check and check-lab, all of them in soak.
 LAB_JOBS ?= 2
 
-.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-systemd lab-fc
+.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc
 
-lab-root: lab-node lab-ceph lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
+lab-root: lab-node lab-ceph lab-filers lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
 
 lab-node lab-ceph: lab-%:
 	$(Q)tests/lab/rootfs $* > /dev/null || [ $$? = 77 ]
+
+lab-filers:
+	$(Q)tests/lab/layer filers > /dev/null || [ $$? = 77 ]
 
 lab-systemd:
 	$(Q)tests/lab/systemd/disks > /dev/null || [ $$? = 77 ]

@@ -170,6 +170,25 @@ static void undo_link(FileStore *fs, const char *rel, const char *snap_rel, cons
                 (void) ops->unlink(fs->data, snap_rel); /* else the next activation removes it */
 }
 
+/* Replaces nothing. A crash in between leaves the image under the snapshot's name only. */
+static int swap_by_renames(FileStore *fs, const char *rel, const char *snap_rel, StoreTmp *tmp, STORAGED_ERR)
+{
+        Tree *t = fs->data;
+        int r = t->ops->rename(t, rel, snap_rel, TREE_NO_REPLACE);
+
+        if (r < 0)
+                return store_fail(fs, err, r, "create the snapshot file", snap_rel);
+        r = t->ops->rename(t, tmp->rel, rel, TREE_NO_REPLACE);
+        if (r < 0 && t->ops->rename(t, snap_rel, rel, TREE_NO_REPLACE) < 0)
+                return error_set(err, r,
+                                 "%s storage \"%s\": the snapshot has failed (%s): if %s is missing, rename %s to it",
+                                 fs->kind->type, fs->storage, strerror(-r), rel, snap_rel);
+        if (r < 0)
+                return store_fail(fs, err, r, "put the overlay in place of", rel);
+        tmp->tree = NULL;
+        return store_fault(fs, "snapshot.done", err);
+}
+
 int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
 {
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
@@ -194,6 +213,8 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
+        if (fs->kind->loses_open_targets)
+                return swap_by_renames(fs, rel, snap_rel, &tmp, err);
         r = fs->data->ops->link(fs->data, rel, snap_rel);
         if (r < 0)
                 return store_fail(fs, err, r, "create the snapshot file", snap_rel);

@@ -147,6 +147,8 @@ void filestore_deinit(FileStore *fs)
 
 void filestore_release_mount(FileStore *fs)
 {
+        if (fs->control == fs->data)
+                fs->control = NULL;
         fs->data = tree_free(fs->data);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What dir, nfs and cephfs share: storages of files with guest images, ISO files, templates and backups. A plugin
+ * What the storages of files share. They have guest images, ISO files, templates and backups. A plugin
  * embeds a FileStore as the FIRST member of its own struct, to which `self` points, and adds FILESTORE_OPERATIONS to
  * its table of operations.
  *
@@ -29,7 +29,8 @@ typedef struct FileStoreKind {
         const char *type;            /* "dir", "nfs"; also the first word of the fault points */
         bool is_count_per_extension; /* vm-100-disk-0.raw and vm-100-disk-0.qcow2 may both exist (nfs, cifs) */
         bool has_no_subvol;
-        const char *if_denied; /* follows the error of an access that was denied; or NULL */
+        bool loses_open_targets; /* a rename onto an open file fails, and deletes that file when it is closed (cifs) */
+        const char *if_denied;   /* follows the error of an access that was denied; or NULL */
         /* Sets fs->control, and fs->data if asked for. Called at the start of each operation, so it must be cheap. */
         int (*reach)(FileStore *fs, unsigned planes, struct storaged_error *err);
         /* Findings that only this type has, called after reach(); or NULL. */

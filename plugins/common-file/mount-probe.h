@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finds out whether the server still knows the root of the kernel's mount. */
+/* Asks the server for the root of a mount, through that mount, without hanging on it. */
 #include <stdbool.h>
+#include <sys/statvfs.h>
 
-typedef struct StaleProbe StaleProbe;
+typedef struct MountProbe MountProbe;
 
 /*
- * Waits for a short time only. A mount that is busy or reconnects counts as good, and a later call takes the answer
- * from *probe, which is NULL at first.
+ * Returns the mount's answer, with its space unless `ret_space` is always NULL. -EINPROGRESS: there was none in time,
+ * and a later call takes it from *probe, which is NULL at first.
  */
-bool mount_is_stale(StaleProbe **probe, const char *path);
+int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct statvfs *ret_space);
+/* Waits for a short time only. A mount that is busy or reconnects counts as good. */
+bool mount_is_stale(MountProbe **probe, const char *path);
 /* Call it when the mount changes, too. */
-void stale_probe_drop(StaleProbe **probe);
+void mount_probe_drop(MountProbe **probe);

@@ -226,8 +226,9 @@ static int connect_error(const Remote *s, int r, uint16_t port, const char *what
                                s->name, addr, port, what, strerror(-r));
 }
 
-int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline_ms, const RemoteAddr **ret,
-                   STORAGED_ERR)
+/* Returns the connected socket. */
+static int open_socket(Remote *s, uint16_t port, const char *what, uint64_t deadline_ms, const RemoteAddr **ret,
+                       STORAGED_ERR)
 {
         struct pollfd fds[REMOTE_ADDRS_MAX];
         int r, best = -EHOSTUNREACH;
@@ -249,12 +250,52 @@ int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline
         if (best < 0)
                 best = wait_first(fds, s->n_addrs, deadline_ms, best);
         for (size_t i = 0; i < s->n_addrs; i++)
-                closep(&fds[i].fd);
+                if ((int) i != best)
+                        closep(&fds[i].fd);
         if (best < 0) {
                 r = connect_error(s, best, port, what, err);
                 remote_forget(s);
                 return r;
         }
         *ret = &s->addrs[best];
+        return fds[best].fd;
+}
+
+int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline_ms, const RemoteAddr **ret,
+                   STORAGED_ERR)
+{
+        AUTO(closep) int fd = open_socket(s, port, what, deadline_ms, ret, err);
+
+        return fd < 0 ? fd : 0;
+}
+
+int remote_ping(Remote *s, const RemotePing *ping, uint64_t deadline_ms, STORAGED_ERR)
+{
+        const RemoteAddr *unused;
+        AUTO(closep) int fd = open_socket(s, ping->port, ping->service, deadline_ms, &unused, err);
+        struct pollfd p = { .fd = fd, .events = POLLIN };
+        char answer[1024];
+        int n;
+
+        if (fd < 0)
+                return fd;
+        (void) send(fd, ping->request, ping->size, MSG_NOSIGNAL); /* poll() reports a closed connection */
+        do
+                n = poll(&p, 1, wait_left_ms(deadline_ms));
+        while (n < 0 && errno == EINTR);
+        if (n <= 0)
+                return connect_error(s, -ETIMEDOUT, ping->port, ping->service, err);
+        (void) recv(fd, answer, sizeof(answer), 0); /* or the server would log a reset */
         return 0;
+}
+
+bool remote_is_called(Remote *s, const char *name)
+{
+        if (strcasecmp(s->name, name) == 0)
+                return true;
+        (void) remote_resolve(s, wait_now_ms() + WAIT_SILENCE_MS, NULL); /* on failure it has no addresses */
+        for (size_t i = 0; i < s->n_addrs; i++)
+                if (strcmp(s->addrs[i].text, name) == 0)
+                        return true;
+        return false;
 }

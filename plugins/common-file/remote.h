@@ -48,3 +48,19 @@ void remote_forget(Remote *s);
  */
 int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline_ms, const RemoteAddr **ret,
                    STORAGED_ERR);
+
+/* A harmless request that needs no login. */
+typedef struct RemotePing {
+        uint16_t port;
+        const char *service; /* for messages */
+        const void *request;
+        size_t size;
+} RemotePing;
+
+/*
+ * As remote_connect(), but the server must also react to the request, if only by closing the connection: its kernel
+ * accepts connections even while it hangs.
+ */
+int remote_ping(Remote *s, const RemotePing *ping, uint64_t deadline_ms, STORAGED_ERR);
+/* Whether `name` is its name or one of its addresses. */
+bool remote_is_called(Remote *s, const char *name);

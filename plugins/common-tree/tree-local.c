@@ -230,17 +230,22 @@ static void local_close(Tree *t, TreeFile *f)
         free(f);
 }
 
+TreeSpace tree_local_space_of(const struct statvfs *v)
+{
+        return (TreeSpace) {
+                .total_bytes = (uint64_t) v->f_blocks * v->f_frsize,
+                .avail_bytes = (uint64_t) v->f_bavail * v->f_frsize,
+                .used_bytes = (uint64_t) (v->f_blocks - v->f_bfree) * v->f_frsize,
+        };
+}
+
 static int local_space(Tree *t, TreeSpace *ret)
 {
         struct statvfs v;
 
         if (fstatvfs(local(t)->root_fd, &v) < 0)
                 return -errno;
-        *ret = (TreeSpace) {
-                .total_bytes = (uint64_t) v.f_blocks * v.f_frsize,
-                .avail_bytes = (uint64_t) v.f_bavail * v.f_frsize,
-                .used_bytes = (uint64_t) (v.f_blocks - v.f_bfree) * v.f_frsize,
-        };
+        *ret = tree_local_space_of(&v);
         return 0;
 }
 

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/statvfs.h>
 #include <sys/types.h>
 
 #include <storaged/cleanup.h>
@@ -133,6 +134,7 @@ int tree_local_new(const char *root, Tree **ret);
 int tree_local_follow(Tree *t, const char *const *dirs, size_t n);
 /* What the link `path` leads to, if an administrator has made it. Else, and for other trees, -ELOOP. */
 int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret);
+TreeSpace tree_local_space_of(const struct statvfs *v);
 /* The descriptor of the root, borrowed. */
 int tree_local_root_fd(Tree *t);
 /* openat2(2) below the root, without following links; a new descriptor or -errno. */

@@ -37,7 +37,7 @@ typedef struct Nfs {
         /* The mount that was recognised as this export. The kernel may reuse its id after an unmount. */
         int our_mount;
         char *our_source; /* NULL: none yet */
-        StaleProbe *probe;
+        MountProbe *probe;
 } Nfs;
 
 #define STALE_TEXT                                                                                                   \
@@ -49,7 +49,7 @@ typedef struct Nfs {
 static void remember_mount(Nfs *n, const MountInfo *m)
 {
         if (!m || m->id != n->our_mount)
-                stale_probe_drop(&n->probe);
+                mount_probe_drop(&n->probe);
         free(n->our_source);
         n->our_source = m ? strdup(m->source) : NULL; /* on failure it is checked again */
         n->our_mount = m ? m->id : 0;
@@ -225,7 +225,7 @@ static void nfs_stop(void *self)
         if (!n)
                 return;
         filestore_deinit(&n->fs); /* first, because its trees use the connection */
-        stale_probe_drop(&n->probe);
+        mount_probe_drop(&n->probe);
         link_deinit(&n->link);
         server_deinit(&n->server);
         free(n->export_path);

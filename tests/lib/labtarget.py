@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What the stories of iSCSI and NVMe share. Their storage is called san."""
+"""What the stories of iSCSI, NVMe and the file servers share."""
 import glob
 import json
 import re
@@ -13,14 +13,15 @@ SLOW = 120
 
 class TargetStory:
     """For a LabCase whose steps build on each other."""
+    STORAGE = "san"
 
     def steps(self, *steps):
         for step in steps:
             step()
             self.tell("ok", step.__name__.replace("_", " "))
 
-    def sh(self, script, n=1):
-        status, text = self.on(n, f"sh -ec {shlex.quote(script)} 2>&1", timeout=SLOW)
+    def sh(self, script, n=1, timeout=SLOW):
+        status, text = self.on(n, f"sh -ec {shlex.quote(script)} 2>&1", timeout=timeout)
         self.assertEqual(status, 0, f"{script}: {text}")
         return text
 
@@ -33,8 +34,8 @@ class TargetStory:
     def data(self, command, n=1):
         return json.loads(self.sh(f"pvesm {command} --output-format json 2> /dev/null", n))
 
-    def wait_state(self, state, reason="", n=1, storage="san"):
-        row = {}
+    def wait_state(self, state, reason="", n=1, storage=None):
+        row, storage = {}, storage or self.STORAGE
 
         def has_state():
             row.update({"reason": ""}, **self.data(f"status --storage {storage}", n)[0])
@@ -55,11 +56,11 @@ class TargetStory:
         self.tell("time", f"status: {alive} ms with the server alive, {dead} ms without")
         self.assertLess(dead, 3 * alive + 500)
 
-    def run_contract(self, plugin, config):
+    def run_contract(self, plugin, config, prelude="", faults=()):
         shutil.copy(glob.glob("/usr/lib/*/libcmocka.so.0")[0], self.lab.share)
-        text = self.sh(f"echo {shlex.quote(json.dumps({'config': config}))} > /run/contract.json\n"
+        text = self.sh(f"{prelude}\necho {shlex.quote(json.dumps({'config': config, 'faults': faults}))} > /run/contract.json\n"
                        f"LD_LIBRARY_PATH=/share STORAGED_WORKER=/build/storaged-worker PLUGIN=/build/plugins/{plugin}.so CONTRACT=/run/contract.json "
-                       "/build/tests/contract/test-contract")
+                       "/build/tests/contract/test-contract", timeout=5 * SLOW)
         passed = int(re.search(r"PASSED +\] (\d+)", text)[1])
         self.assertGreater(passed, 12)
         self.tell("passed", f"{passed} tests of the contract")

@@ -17,8 +17,10 @@ static const struct storaged_traits cephfs_traits = {
 };
 
 static const struct storaged_traits cifs_traits = {
-        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED,
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_SECTOR_SIZES,
         .location = "{path}",
+        .source = "share subdir server",
+        .revoke_remedy = "deny all addresses of that node access to the share on the server",
 };
 
 static const struct storaged_traits dir_traits = {

@@ -303,7 +303,8 @@ enum storaged_plugin_flags {
         /*
          * The server can fail without this node noticing, so the host calls `status` about once a second. status, list,
          * stat, path and list_snapshots must work without activate_storage and must never touch a mount that may hang:
-         * they ask the server by other means.
+         * they ask the server by other means. A type that has none probes its mount with a timeout first, and may
+         * fail to list while it is not mounted.
          */
         STORAGED_PLUGIN_PROBED = 1 << 0,
         /*

@@ -166,8 +166,9 @@ class Lab:
             json.dump(settings, f, indent=1)
         os.replace(tmp, self.settings_path)
 
-    def rootfs(self):
-        return run([os.path.join(HERE, "rootfs")]).stdout.strip().splitlines()[-1]
+    def rootfs(self, layer=None):
+        argv = [os.path.join(HERE, "layer"), layer] if layer else [os.path.join(HERE, "rootfs")]
+        return run(argv).stdout.strip().splitlines()[-1]
 
     # --- processes
     def _with_processes(self, change):

@@ -275,7 +275,7 @@ class BadInput(DaemonTest):
             with self.subTest(args=args):
                 volname = args[1].split(":", 1)[1]
                 self.cli_refused(self.d.pvesm(*args, check=False), 255, f'dir storage "st" has no volume "{volname}"')
-        for args, status, words in [(("add", "floppy", "new"), 2, "this node has plugins for cephfs, dir,"),
+        for args, status, words in [(("add", "floppy", "new"), 2, "this node has plugins for cephfs, cifs, dir,"),
                                     (("lun",), 255, "incomplete command 'pvesm lun'"),
                                     (("lun", "nosuch"), 255, "unknown command 'pvesm lun nosuch'"),
                                     (("lun", "extend-vg", "3600"), 2, "vgname: property is missing"),

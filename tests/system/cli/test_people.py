@@ -77,8 +77,8 @@ class People(DaemonTest):
         served, others = self.d.pvesm("help", "add").out.split("Types that storaged serves:")[1].split("does not serve:")
         self.assertRegex(served, r"(?m)^  dir ")
         self.assertRegex(others, r"(?m)^  zfspool ")
-        self.assertNotRegex(served, r"(?m)^  cifs ")
-        self.assertIn("does not serve", self.d.pvesm("help", "add", "cifs").out)
+        self.assertNotRegex(served, r"(?m)^  esxi ")
+        self.assertIn("does not serve", self.d.pvesm("help", "add", "esxi").out)
 
     def test_all_that_is_missing_at_once(self):
         self.assertEqual(self.refused_with("upload")[:2], ["400 not enough arguments", "missing: <storage> <file> --content"])

@@ -153,8 +153,8 @@ class Plan(SeparateTest):
         self.first.d.pvesm("migrate", "abort", volid)
 
     def shared_storages(self):
-        with self.file("storage.cfg", "\ncifs: win\n\tserver 10.77.0.1\n\tshare vm\n"):
-            self.blocks("STORAGE_UNPROVABLE", "'win'")
+        with self.file("storage.cfg", "\niscsidirect: direct\n\tportal 10.77.0.1\n\ttarget iqn.2026-01.lab:vm\n"):
+            self.blocks("STORAGE_UNPROVABLE", "'direct'")
         with self.file("storage.cfg", "\ndir: gone\n\tpath /mnt/pve/gone\n\tshared 1\n\tis_mountpoint yes\n"):
             self.blocks("STORAGE_UNAVAILABLE", "gone")
 

@@ -84,7 +84,7 @@ class Secrets(DaemonTest):
         """Without a plugin they are only kept in storage.cfg; their secrets are where Proxmox VE's tools look for them."""
         with open(os.path.join(self.root, "etc/pve/storage.cfg"), "a", encoding="utf-8") as f:
             f.write("\npbs: vault\n\tserver s\n\tdatastore d\n\tusername u@pbs\n"
-                    "\ncifs: share\n\tpath /mnt/share\n\tserver s\n\tshare x\n\tusername u\n\nesxi: old\n\tserver s\n\tusername u\n")
+                    "\ncifs: share\n\tdisable\n\tpath /mnt/share\n\tserver s\n\tshare x\n\tusername u\n\nesxi: old\n\tserver s\n\tusername u\n")
         wait_until(lambda: "vault" in [r["storage"] for r in self.d.get("/storage")], "the new sections are read")
         key = self.file("key", '{"kdf":null}\r\n')
         for storage, name, words, text in (("vault", "vault.pw", ("--password", "one"), "one\n"),

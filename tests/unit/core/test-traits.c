@@ -143,7 +143,7 @@ static void members_beyond_the_declared_size_are_not_read(void **state)
 /* So a node gives the same answers with the plugin and without it. */
 static void our_plugins_agree_with_the_table(void **state)
 {
-        static const char *const types[] = { "cephfs", "dir", "lvm", "lvmthin", "nfs", "rbd" };
+        static const char *const types[] = { "cephfs", "cifs", "dir", "lvm", "lvmthin", "nfs", "rbd" };
         const char *build = getenv("STORAGED_BUILD") ?: "build";
 
         (void) state;

@@ -1,0 +1,1 @@
+cifs_LIBS = -lmount -lpthread

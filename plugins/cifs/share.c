@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * mount.cifs copies the share's name and the account into the kernel's list of options without escaping them, so a
+ * comma is refused there. The password only ever travels in a file.
+ */
+#include "cifs/share.h"
+
+#include <sys/mman.h>
+
+#include "base/str.h"
+#include "common/text.h"
+
+#define SMB_PORT 445
+#define CREDENTIALS_MAX 65536
+#define SLASHES "/\\"
+
+const char *share_find_option(const char *options, const char *key)
+{
+        const char *value = NULL;
+        size_t n = strlen(key);
+
+        for (const char *p = options; *p; p += strcspn(p, ",")) {
+                p += strspn(p, ", ");
+                if (strncasecmp(p, key, n) == 0 && strchr("=,", p[n]))
+                        value = p + n + (p[n] == '=');
+        }
+        return value;
+}
+
+static void take_text(const struct storaged_config *config, const char *key, char ret[static SHARE_TEXT_MAX])
+{
+        (void) snprintf(ret, SHARE_TEXT_MAX, "%s", storaged_config_get(config, key) ?: "");
+}
+
+int share_init(Share *s, const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
+{
+        unsigned long port;
+        char *end;
+
+        take_text(config, "share", s->name);
+        take_text(config, "subdir", s->subdir);
+        take_text(config, "options", s->options);
+        take_text(config, "smbversion", s->version);
+        take_text(config, "username", s->username);
+        take_text(config, "domain", s->domain);
+        take_text(config, "password", s->password_file);
+        port = strtoul(share_find_option(s->options, "port") ?: "0", &end, 10);
+        if (port > UINT16_MAX || (*end && *end != ','))
+                return error_set_param(err, -EINVAL, "options",
+                                       "invalid mount option 'port': use a number from 0 to 65535");
+        s->port = (uint16_t) (port ?: SMB_PORT);
+        return remote_init(&s->server, host, "SMB", storaged_config_get(config, "server") ?: "", err);
+}
+
+void share_deinit(Share *s)
+{
+        remote_deinit(&s->server);
+}
+
+static int check_text(const char *key, const char *value, STORAGED_ERR)
+{
+        if (strchr(value, ',') || str_has_control(value))
+                return error_set_param(err, -EINVAL, key, "%s '%.200s' must not contain a comma or a control character",
+                                       key, value);
+        return 0;
+}
+
+int share_check(const Share *s, STORAGED_ERR)
+{
+        static const char *const secrets[] = { "pass", "password", "pass2", "password2", NULL };
+
+        for (const char *const *key = secrets; *key; key++)
+                if (share_find_option(s->options, *key))
+                        return error_set_param(err, -EINVAL, "options",
+                                               "every user of the node could read the mount option '%s': remove it, "
+                                               "and use --password",
+                                               *key);
+        if (strchr(SLASHES, s->name[0]))
+                return error_set_param(err, -EINVAL, "share",
+                                       "invalid share '%.200s': use a name that `pvesm scan cifs %s` lists", s->name,
+                                       s->server.name);
+        if (strstr(s->subdir, "/../") || str_ends_with(s->subdir, "/.."))
+                return error_set_param(err, -EINVAL, "subdir", "subdir '%.200s' must not contain '..'", s->subdir);
+        return check_text("share", s->name, err) ?: check_text("subdir", s->subdir, err) ?: check_text("username", s->username, err) ?: check_text("domain", s->domain, err);
+}
+
+int share_ping(Share *s, uint64_t deadline_ms, STORAGED_ERR)
+{
+        /* clang-format off */
+        static const uint8_t negotiate[] = {
+                [3] = 106,                                  /* the length of the rest */
+                0xfe, 'S', 'M', 'B', 64,                    /* header; command 0 is NEGOTIATE */
+                [68] = 36, 0, 3, 0, 1,                      /* its size, three dialects, signing is possible */
+                [104] = 0x02, 0x02, 0x10, 0x02, 0x00, 0x03, /* 2.0.2, 2.1, 3.0 */
+        };
+        /* clang-format on */
+
+        return remote_ping(&s->server, &(RemotePing) { s->port, "SMB", negotiate, sizeof(negotiate) }, deadline_ms,
+                           err);
+}
+
+/* --- the mount table */
+
+char *share_source(const Share *s)
+{
+        bool is_v6 = strchr(s->server.name, ':') != NULL;
+        char *text = NULL;
+
+        (void) str_printf(&text, "//%s%s%s/%s%s", is_v6 ? "[" : "", s->server.name, is_v6 ? "]" : "", s->name,
+                          s->subdir);
+        return text;
+}
+
+/* The name of a share has no case. That of a directory may have. */
+static bool is_same_path(const StrList *mounted, const StrList *wanted)
+{
+        for (size_t i = 1; mounted->n == wanted->n && i < wanted->n; i++)
+                if ((i == 1 ? strcasecmp : strcmp)(mounted->items[i], wanted->items[i]) != 0)
+                        return false;
+        return mounted->n == wanted->n && wanted->n >= 2;
+}
+
+bool share_is_mounted_as(Share *s, const MountInfo *m)
+{
+        AUTO(strlist_deinit) StrList mounted = STRLIST_INIT, wanted = STRLIST_INIT;
+        AUTO(freep) char *source = share_source(s);
+
+        if ((!str_eq(m->type, "cifs") && !str_eq(m->type, "smb3")) || !source ||
+            strlist_split(&mounted, m->source, SLASHES) < 0 || strlist_split(&wanted, source, SLASHES) < 0 ||
+            !is_same_path(&mounted, &wanted))
+                return false;
+        return str_eq(mounted.items[0], wanted.items[0]) || remote_is_called(&s->server, mounted.items[0]) ||
+               remote_is_called(&s->server, m->addr);
+}
+
+/* --- mounting */
+
+/* Kerberos, or a credentials file of the administrator. */
+static bool has_login_in_options(const Share *s)
+{
+        return strncasecmp(share_find_option(s->options, "sec") ?: "", "krb5", 4) == 0 ||
+               share_find_option(s->options, "credentials") || share_find_option(s->options, "cred");
+}
+
+int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
+{
+        AUTO(closep) int fd = -EBADF;
+        AUTO(freep) char *text = NULL;
+        int r = s->password_file[0] && !has_login_in_options(s) ? text_read(s->password_file, CREDENTIALS_MAX, &text)
+                                                                : 0;
+
+        if (r < 0)
+                return error_set_param(err, -EIO, "password", "can't read the password's file: %s", strerror(-r));
+        if (!text)
+                return 0;
+        /* mount.cifs would ask for it. A file that was written by hand may have the whole account. */
+        if (!str_skip(text, "pass") && !strstr(text, "\npass"))
+                return error_set_param(err, -EINVAL, "password",
+                                       "the password's file has no line 'password=': set the password again");
+        if (!s->username[0] && !str_skip(text, "user") && !strstr(text, "\nuser"))
+                return error_set_param(err, -EINVAL, "username", "'password' needs 'username'");
+        fd = memfd_create("credentials", 0);
+        if (fd < 0 || (s->username[0] && dprintf(fd, "username=%s\n", s->username) < 0) ||
+            (s->domain[0] && dprintf(fd, "domain=%s\n", s->domain) < 0) || dprintf(fd, "%s", text) < 0)
+                return error_set(err, -EIO, "can't pass the password on: %s", strerror(errno));
+        *ret_fd = TAKE_FD(fd);
+        return 0;
+}
+
+char *share_mount_options(const Share *s, int credentials)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        strbuf_addf(&b, "vers=%s", s->version[0] ? s->version : "default");
+        if (!share_find_option(s->options, "hard"))
+                strbuf_adds(&b, ",soft");
+        /* Otherwise the kernel reuses the login of another mount, and the server is not asked whether it admits us. */
+        strbuf_adds(&b, ",nosharesock");
+        /* The locks of SMB are mandatory: those that QEMU takes would fail its own writes to the first sector. */
+        strbuf_adds(&b, ",nobrl");
+        if (credentials >= 0)
+                strbuf_addf(&b, ",credentials=/proc/self/fd/%d", credentials);
+        else if (!has_login_in_options(s))
+                strbuf_adds(&b, ",guest,username=guest");
+        if (s->options[0])
+                strbuf_addf(&b, ",%s", s->options);
+        return strbuf_take(&b);
+}
+
+int share_explain_mount(const char *message, STORAGED_ERR)
+{
+        static const struct {
+                int code;
+                const char *text;
+        } known[] = {
+                { EACCES, "the server refuses access: check username, password and domain, and that the share admits "
+                          "this node" },
+                { EKEYEXPIRED, "the password or the account has expired: renew it on the server" },
+                { ENOENT, "the server has no such share or directory: `pvesm scan cifs` lists the shares" },
+                { ENOKEY, "root has no Kerberos ticket for the server: check /etc/krb5.keytab, and use the server's "
+                          "full name" },
+                { EOPNOTSUPP,
+                  "the server does not support this version of SMB or an option: check smbversion and options" },
+                { EINVAL, "an option is invalid: `dmesg` names it" },
+                { 0 },
+        };
+        const char *number = strstr(message, "mount error(");
+        long code = number ? strtol(number + strlen("mount error("), NULL, 10) : 0;
+
+        for (size_t i = 0; known[i].text; i++)
+                if (known[i].code == code)
+                        return error_set(err, -known[i].code, "%s", known[i].text);
+        return error_set(err, -EIO, "%s", message);
+}
+
+int share_parse_list(char *text, storaged_scan_fn fn, void *userdata)
+{
+        int r = 0;
+
+        for (char *line; r == 0 && (line = strsep(&text, "\n"));) {
+                const char *type = strsep(&line, "|"), *name = strsep(&line, "|");
+
+                if (str_eq(type, "Disk") && line && name[0])
+                        r = fn(userdata, (const struct storaged_pair[]) { { "share", name }, { "description", line } },
+                               2);
+        }
+        return r;
+}

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Both trees are the mount. Each operation begins with a probe of it, which a thread makes, so a dead server costs a
+ * few seconds and doesn't hang the worker. The server itself is only asked before mounting, and to explain a failure.
+ *
+ * Invariants: a mount that works is used as it is, whoever made it; nothing is unmounted lazily or by force, because a
+ * guest that still runs on it would go unnoticed; a failed activation leaves no new mount.
+ */
+#include "common-file/netstore.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "base/str.h"
+#include "common-file/store.h"
+
+#define EXPLAIN_MS 500u /* with WAIT_SILENCE_MS, less than the daemon waits for a status */
+#define BUSY_MS 8000u   /* other operations can wait longer for a mount that guests keep busy */
+#define SCAN_MS 10000u
+
+static const NetStoreKind *kind_of(const NetStore *n)
+{
+        return (const NetStoreKind *) n->files.kind;
+}
+
+static void forget_mount(NetStore *n)
+{
+        filestore_release_mount(&n->files);
+        mount_probe_drop(&n->probe);
+        mount_info_deinit(&n->mount);
+}
+
+void netstore_deinit(NetStore *n)
+{
+        forget_mount(n);
+        filestore_deinit(&n->files);
+        free(n->source);
+}
+
+static int name_storage(const NetStore *n, int r, const struct storaged_error *why, STORAGED_ERR)
+{
+        return r < 0 ? error_set_param(err, r, why->param, "storage '%s': %s", n->files.storage, why->text) : r;
+}
+
+static int check_server(NetStore *n, unsigned wait_ms, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        return name_storage(n, kind_of(n)->ping(n, wait_now_ms() + wait_ms, &why), &why, err);
+}
+
+/* 1: n->mount is at the path; 0: nothing is. Any other mount is an error. */
+static int find_mount(NetStore *n, bool may_trigger, STORAGED_ERR)
+{
+        AUTO(mount_info_deinit) MountInfo m = { 0 };
+        int r = store_mount_find(&n->files, may_trigger, &m, err);
+
+        if (r <= 0 || m.id != n->mount.id || !str_eq(m.source, n->mount.source))
+                forget_mount(n);
+        if (r <= 0)
+                return r;
+        if (!n->mount.source && !kind_of(n)->is_ours(n, &m))
+                return error_set_param(
+                        err, -EBUSY, "path",
+                        "storage '%s': '%s' (%s) is mounted on '%s', not '%s': unmount it, or choose another path",
+                        n->files.storage, m.source, m.type, n->files.path, n->source);
+        mount_info_deinit(&n->mount);
+        n->mount = m;
+        m = (MountInfo) { 0 };
+        return 1;
+}
+
+/* -ESTALE: it should be mounted again. The other codes make the storage unresponsive. */
+static int explain_failure(NetStore *n, int code, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const FileStore *fs = &n->files;
+        int r = check_server(n, EXPLAIN_MS, &why);
+
+        if (r < 0 && r != -ETIMEDOUT)
+                return error_set(err, -EHOSTDOWN, "%s", why.text);
+        if (r < 0 || code == -EINPROGRESS)
+                return error_set(
+                        err, -ETIMEDOUT,
+                        "storage '%s': '%s' does not answer on its mount: check the server, its load and the network",
+                        fs->storage, n->source);
+        if (!kind_of(n)->is_stale(n, code))
+                return error_set(err, -EHOSTDOWN, "storage '%s': '%s' fails with \"%s\": %s", fs->storage, n->source,
+                                 strerror(-code), kind_of(n)->if_failing);
+        return error_set(err, -ESTALE,
+                         "storage '%s': the mount on '%s' is stale (%s): if that lasts, stop the guests and programs "
+                         "that use it on this node, and storaged mounts it again",
+                         fs->storage, fs->path, strerror(-code));
+}
+
+/* As find_mount(), but the mount must also answer. */
+static int find_live_mount(NetStore *n, unsigned wait_ms, STORAGED_ERR)
+{
+        uint64_t deadline_ms = wait_now_ms() + wait_ms;
+        int r = find_mount(n, false, err);
+        struct statvfs space;
+
+        if (r <= 0)
+                return r;
+        r = mount_probe(&n->probe, n->files.path, wait_ms, &space);
+        if (r < 0 && r != -EINPROGRESS) /* that request may date from an outage that is over */
+                r = mount_probe(&n->probe, n->files.path, (unsigned) wait_left_ms(deadline_ms), &space);
+        if (r < 0) {
+                filestore_release_mount(&n->files);
+                return explain_failure(n, r, err);
+        }
+        n->space = tree_local_space_of(&space);
+        return 1;
+}
+
+static int fail_not_mounted(NetStore *n, STORAGED_ERR)
+{
+        return check_server(n, WAIT_SILENCE_MS, err)
+                       ?: error_set(err, -ENOTCONN, "storage '%s' is not mounted on '%s': `pvesm status` says why",
+                                    n->files.storage, n->files.path);
+}
+
+int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
+{
+        NetStore *n = (NetStore *) fs;
+        int r = find_live_mount(n, BUSY_MS, err);
+
+        (void) planes;
+        if (r <= 0)
+                return r ?: fail_not_mounted(n, err);
+        r = filestore_take_mount(fs, n->mount.id, err);
+        fs->control = fs->data;
+        return r;
+}
+
+int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        NetStore *n = self;
+        int r;
+
+        filestore_release_mount(&n->files); /* or nobody else could unmount it */
+        r = find_live_mount(n, n->probe ? EXPLAIN_MS : WAIT_SILENCE_MS, &why) ?: check_server(n, WAIT_SILENCE_MS, &why);
+        if (r < 0 && r != -ESTALE && r != -EBUSY)
+                return error_set_param(err, r, why.param, "%s", why.text);
+        ret->is_active = r > 0;
+        if (!ret->is_active) {
+                (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", r < 0 ? why.text : "not mounted yet");
+                return 0;
+        }
+        ret->total_bytes = n->space.total_bytes;
+        ret->avail_bytes = n->space.avail_bytes;
+        ret->used_bytes = n->space.used_bytes;
+        if (filestore_get_disk_dir(&n->files) && mount_is_read_only(&n->mount))
+                (void) snprintf(ret->reason, sizeof(ret->reason), FILESTORE_READ_ONLY);
+        return 0;
+}
+
+/* --- mounting */
+
+/* Tasks have workers of their own, and two of them would mount on top of each other. Returns a descriptor. */
+static int lock_mount(const FileStore *fs, STORAGED_ERR)
+{
+        AUTO(closep) int fd = -EBADF;
+        char path[TREE_PATH_MAX];
+
+        (void) snprintf(path, sizeof(path), "%s/mount-%s.lock", fs->host->run_dir, fs->storage);
+        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX) < 0)
+                return error_set(err, -errno, "storage '%s': can't lock %s: %s", fs->storage, path, strerror(errno));
+        return TAKE_FD(fd);
+}
+
+/* As find_live_mount(), but unmounts a stale one that nothing uses, and triggers an automount. */
+static int find_fresh_mount(NetStore *n, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const FileStore *fs = &n->files;
+        int r = find_live_mount(n, BUSY_MS, &why);
+
+        if (r == -ESTALE && mount_end(fs->path, NULL) == 0)
+                fs->host->log(fs->host->handle, STORAGED_LOG_WARNING, "the mount on '%s' was stale; mounting it again",
+                              fs->path);
+        else if (r != 0)
+                return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : r;
+        return check_server(n, WAIT_SILENCE_MS, err) ?: find_mount(n, true, err);
+}
+
+int netstore_activate(void *self, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        NetStore *n = self;
+        FileStore *fs = &n->files;
+        AUTO(closep) int lock = lock_mount(fs, err);
+        int r = lock < 0 ? lock : find_fresh_mount(n, err);
+        bool is_new = r == 0, was_there = !is_new || access(fs->path, F_OK) == 0;
+
+        if (is_new)
+                r = store_fault(fs, "activate.before-mount", err)
+                            ?: name_storage(n, kind_of(n)->mount(fs, fs->path, &why), &why, err);
+        if (r < 0)
+                return r;
+        r = netstore_reach(fs, FILESTORE_CONTROL, err) ?: filestore_activate(fs, err);
+        if (r < 0 && is_new)
+                store_mount_undo(fs, was_there);
+        return r;
+}
+
+int netstore_deactivate(void *self, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        NetStore *n = self;
+        int r = find_mount(n, false, err);
+
+        if (r <= 0)
+                return r;
+        filestore_release_mount(&n->files);
+        r = find_live_mount(n, BUSY_MS, &why);
+        if (r < 0 && n->probe)
+                return error_set(err, r, "%s; it stays mounted, because unmounting it now would hang", why.text);
+        return name_storage(n, mount_end(n->files.path, &why), &why, err);
+}
+
+/* --- identity */
+
+static int mount_for_trial(NetStore *n, STORAGED_ERR)
+{
+        FileStore *fs = &n->files;
+        int r;
+
+        forget_mount(n);
+        r = check_server(n, WAIT_SILENCE_MS, err) ?: filestore_mount_for_trial(fs, kind_of(n)->mount, err);
+        fs->control = fs->data;
+        return r;
+}
+
+/* A mount shows no id that is the same on all nodes, so only a mark is proof. */
+static void describe(const NetStore *n, uint32_t mark, struct storaged_identity *ret)
+{
+        *ret = (struct storaged_identity) { .size = ret->size, .mark = mark };
+        (void) snprintf(ret->kind, sizeof(ret->kind), "%s", kind_of(n)->identity);
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", n->source);
+}
+
+int netstore_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
+                      STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        uint32_t mark = STORAGED_MARK_NONE;
+        NetStore *n = self;
+        int r = find_mount(n, false, err);
+
+        if (r >= 0)
+                r = r > 0 ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err);
+        if (r < 0)
+                return r;
+        r = filestore_mark(&n->files, spec, &mark, &why);
+        filestore_release_mount(&n->files);
+        if (r < 0 && r != -EROFS) /* a read-only library of ISO images takes no mark */
+                return error_set(err, r, "%s", why.text);
+        describe(n, mark, ret);
+        return 0;
+}
+
+int netstore_try(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                 struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        uint32_t mark = STORAGED_MARK_NONE;
+        NetStore *n = self;
+        int r = find_mount(n, false, err);
+        /* A server that has revoked the access may go on serving the mounts that it has admitted before. */
+        bool uses_old = r > 0 && spec->mark == STORAGED_MARK_LOOK;
+
+        if (r >= 0)
+                r = uses_old ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err);
+        if (r >= 0)
+                r = filestore_try(&n->files, spec, ret, &mark, err);
+        filestore_release_mount(&n->files);
+        if (r >= 0)
+                describe(n, mark, ret_identity);
+        return r;
+}
+
+int netstore_run_scan(const Remote *server, const char *const *argv, int stdin_fd, const char *package,
+                      struct storaged_proc_result *ret, STORAGED_ERR)
+{
+        const struct storaged_proc proc = { sizeof(proc), argv, stdin_fd, .stdout_fd = -1, .deadline_ms = SCAN_MS };
+        int r;
+
+        ret->size = sizeof(*ret);
+        r = server->host->proc_run(server->host->handle, &proc, ret, err);
+        if (r == -ENOENT)
+                return error_set(err, -ENOPKG, "%s is missing on node '%s': install the package %s", argv[0],
+                                 server->host->node, package);
+        if (ret->timed_out)
+                return error_set_param(err, -ETIMEDOUT, "server",
+                                       "%s server '%s' did not finish the scan within %u s: check its load and its log",
+                                       server->kind, server->name, SCAN_MS / 1000);
+        return r;
+}
