@@ -19,10 +19,10 @@
 #include <unistd.h>
 
 #include "common-ceph/ceph-kernel.h"
+#include "common-file/fuse-client.h"
 #include "base/str.h"
 
 #define MOUNT_TIMEOUT_S 10
-#define FUSE_DEADLINE_MS 20000u
 #define FUSE_SOURCE "ceph-fuse#"
 #define FUSE_ROOT_INODE 1u /* the root's inode of every FUSE mount */
 
@@ -153,38 +153,19 @@ static void add(Args *a, const char *key, const char *value)
                 a->v[a->n++] = value;
 }
 
-/* A program that must survive a restart of the service has to leave its control group. */
-static void add_scope(Args *a, char *unit, size_t size, const CephFs *f)
-{
-        if (access("/run/systemd/system", F_OK) < 0)
-                return;
-        (void) snprintf(unit, size, "--unit=storaged-cephfs-%s-%d", f->cluster.storage, (int) getpid());
-        add(a, "systemd-run", "");
-        add(a, "--quiet", "");
-        add(a, "--collect", "");
-        add(a, "--scope", "");
-        add(a, unit, "");
-}
-
 static int mount_by_fuse(const MountPlan *plan, const char *path, STORAGED_ERR)
 {
         const CephPlan *p = (const CephPlan *) plan;
         const CephCluster *c = &p->fs->cluster;
-        struct storaged_proc proc = {
-                .size = sizeof(proc), .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = FUSE_DEADLINE_MS
-        };
-        struct storaged_proc_result result = { .size = sizeof(result) };
         Args a = { .n = 0 };
-        char unit[128], options[1024];
+        char options[1024];
         size_t n;
-        int r;
 
         (void) snprintf(options, sizeof(options), "subtype=ceph,fsname=");
         fuse_source(p->fs, options + strlen(options), sizeof(options) - strlen(options));
         n = strlen(options);
         if (*p->options)
                 (void) snprintf(options + n, sizeof(options) - n, ",%s", p->options);
-        add_scope(&a, unit, sizeof(unit), p->fs);
         add(&a, "ceph-fuse", path);
         add(&a, "--id", c->user);
         add(&a, "-c", c->conf ? c->conf : "/dev/null"); /* /etc/ceph may describe another cluster */
@@ -197,23 +178,13 @@ static int mount_by_fuse(const MountPlan *plan, const char *path, STORAGED_ERR)
         add(&a, "--log-file=", "");
         add(&a, "--admin-socket=", "");
         add(&a, "-o", options);
-        proc.argv = a.v;
-        r = c->host->proc_run(c->host->handle, &proc, &result, err);
-        free(result.out);
-        if (r == -ENOENT)
-                return error_set(err, r, "ceph-fuse not found: install the package ceph-fuse");
-        if (r < 0 || result.status == 0)
-                return r;
-        return error_set(err, result.timed_out ? -ETIMEDOUT : -EIO, "ceph-fuse: %s",
-                         result.last_error[0] ? result.last_error : "failed without a message");
+        return fuse_client_start(c->host, &(FuseClient) { "cephfs", c->storage, "ceph-fuse", a.v }, err);
 }
 
 static int make_by_fuse(CephFs *f, const char *path, const char *options, bool may_create, STORAGED_ERR)
 {
         const CephPlan p = { .plan = { .source = "ceph-fuse", .mount = mount_by_fuse }, .fs = f, .options = options };
 
-        if (access("/dev/fuse", R_OK | W_OK) < 0)
-                return error_set(err, -errno, "can't use /dev/fuse: %s", strerror(errno));
         return mount_make(path, &p.plan, may_create, err);
 }
 
