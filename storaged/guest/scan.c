@@ -199,10 +199,24 @@ static bool has_wanted(json_object *volids, const ScanFilter *only)
         return false;
 }
 
+/* Whether QEMU can also open what is wanted with its own client, which leaves no descriptor. */
+static bool has_qemu_place(json_object *places, const ScanFilter *only)
+{
+        for (size_t i = 0; i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *storage = json_get_string(place, "storage") ?: "";
+
+                if (!path_is_local(json_get_string(place, "dir")) &&
+                    (str_eq(storage, only->storage) || volid_is_on(only->subject.volid, storage)))
+                        return true;
+        }
+        return false;
+}
+
 /* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
 static int begin_probe(Probe *p, json_object *places, const ScanFilter *only)
 {
-        bool wants_all = !only->subject.volid && !only->storage;
+        bool wants_all = (!only->subject.volid && !only->storage) || has_qemu_place(places, only);
         int r;
 
         p->pid = (pid_t) json_get_int(p->process, "pid", 0);

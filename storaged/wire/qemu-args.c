@@ -152,11 +152,28 @@ static int parse_rbd(const char *text, json_object *ret)
         return r;
 }
 
+/* Any server of the pool may be named, so gluster[+TRANSPORT]://SERVER/VOLUME/FILE becomes gluster:VOLUME/FILE. */
+static int add_path(json_object *ret, const char *name)
+{
+        const char *rest = name ? str_skip(name, "gluster") : NULL;
+        AUTO(freep) char *path = NULL;
+
+        rest = rest ? str_skip(rest + strcspn(rest, ":/"), "://") : NULL;
+        if (rest) {
+                rest += strcspn(rest, "/");
+                rest += strspn(rest, "/");
+                if (str_printf(&path, "gluster:%.*s", (int) strcspn(rest, "?"), rest) < 0)
+                        return -ENOMEM;
+        }
+        return json_add_text(ret, "path", path ?: name);
+}
+
 /* Descends through filters and the format to the node that has the data. */
 static int parse_node(json_object *node, json_object *ret)
 {
         const char *driver = json_get_string(node, "driver"), *space = json_get_string(node, "namespace") ?: "";
         const char *pool = json_get_string(node, "pool"), *image = json_get_string(node, "image");
+        const char *volume = json_get_string(node, "volume"), *below = json_get_string(node, "path");
         const char *file = json_get_string(node, "filename");
         json_object *child = json_get(node, "file") ?: json_get(node, "next") ?: json_get(node, "backing");
         AUTO(freep) char *path = NULL;
@@ -172,7 +189,9 @@ static int parse_node(json_object *node, json_object *ret)
                 return parse_rbd(file + strlen("rbd:"), ret);
         if (str_eq(driver, "rbd") && pool && image)
                 r = str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image);
-        return r < 0 ? r : json_add_text(ret, "path", path ?: file);
+        else if (str_eq(driver, "gluster") && volume && below)
+                r = str_printf(&path, "gluster:%s/%s", volume, below + strspn(below, "/"));
+        return r < 0 ? r : add_path(ret, path ?: file);
 }
 
 int qemu_file_parse(const char *name, json_object **ret)
@@ -194,7 +213,7 @@ int qemu_file_parse(const char *name, json_object **ret)
                 json_tokener_free(tokener);
                 r = parse_node(node, file);
         } else {
-                r = rbd ? parse_rbd(rbd, file) : json_add_text(file, "path", str_skip(inner, "file:") ?: inner);
+                r = rbd ? parse_rbd(rbd, file) : add_path(file, str_skip(inner, "file:") ?: inner);
         }
         if (r >= 0)
                 *ret = TAKE(file);

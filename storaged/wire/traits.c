@@ -21,6 +21,7 @@ static const struct Text {
         { "location", offsetof(struct storaged_traits, location), true },
         { "servers", offsetof(struct storaged_traits, servers), true },
         { "qemu-protocol", offsetof(struct storaged_traits, qemu_protocol), false },
+        { "qemu-location", offsetof(struct storaged_traits, qemu_location), true },
         { "source", offsetof(struct storaged_traits, source), false },
         { "no-holes-options", offsetof(struct storaged_traits, no_holes_options), false },
         { "revoke-remedy", offsetof(struct storaged_traits, revoke_remedy), false },

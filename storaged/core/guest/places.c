@@ -102,6 +102,17 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         return list_servers(s, &p->hints);
 }
 
+/* It must follow the storage's own place for disks: a volume's name leads to the first one. */
+static int add_qemu_place(Places *places, const StorageConfig *s)
+{
+        AUTO(freep) char *top = NULL;
+        int r = storage_expand(s, storage_get_traits(s)->qemu_location, &top);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return add_place(places, s, top, &content_dirs[0], true);
+}
+
 static int add_places(const Core *c, Places *places, const StorageConfig *s)
 {
         bool may_hang = places->volid && !volid_is_on(places->volid, s->id);
@@ -118,7 +129,9 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
                 r = paths_of_storage(&c->paths, location, &top);
         for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
-        return r < 0 || is_tree ? r : add_place(places, s, top, NULL, may_hang);
+        if (r < 0)
+                return r;
+        return is_tree ? add_qemu_place(places, s) : add_place(places, s, top, NULL, may_hang);
 }
 
 static int add_storage(const Core *c, Places *places, const StorageConfig *s)

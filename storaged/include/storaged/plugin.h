@@ -429,6 +429,11 @@ struct storaged_traits {
          * storaged_identity.id name that cluster.
          */
         uint32_t cluster_id_length;
+        /*
+         * With STORAGED_TRAIT_CONTENT_DIRS: a second `location`, by which QEMU can open the same disks with its own
+         * client, although `path` never returns it: "gluster:{volume}".
+         */
+        const char *qemu_location;
         /* append only */
 };
 

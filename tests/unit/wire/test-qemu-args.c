@@ -31,6 +31,9 @@ static void file_names_lead_to_the_data(void **state)
         static const char *const cases[][2] = {
                 { "zeroinit:/dev/vg/lv", "/dev/vg/lv" },
                 { "rbd:p/n/i:mon_host=a\\:1:key=secret", "rbd:p/n/i" },
+                { "gluster://[::1]:24007/v/images/1/a.raw", "gluster:v/images/1/a.raw" },
+                { "gluster+unix:///v/a.raw?socket=/s", "gluster:v/a.raw" },
+                { "json:{\"file\":{\"driver\":\"gluster\",\"volume\":\"v\",\"path\":\"/a\"}}", "gluster:v/a" },
                 { "json:{\"file\":{\"driver\":\"rbd\",\"pool\":\"p\",\"namespace\":\"\",\"image\":\"i\"}}", "rbd:p/i" },
                 { "json:{\"backing\":{\"filename\":\"/base\"},\"file\":{\"filename\":\"/top\"}}", "/top" },
         };
