@@ -203,7 +203,7 @@ static const struct {
         { "scan nfs", "path", "options" },    { "scan cifs", "share", "description" },
         { "scan iscsi", "target", "portal" }, { "scan lvm", "vg", NULL },
         { "scan lvmthin", "lv", NULL },       { "scan zfs", "pool", NULL },
-        { "scan nvme", "target", "portal" },
+        { "scan nvme", "target", "portal" },  { "scan glusterfs", "volname", NULL },
 };
 
 void show_scan(Cli *c, json_object *data)

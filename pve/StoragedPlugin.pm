@@ -747,6 +747,52 @@ sub volume_has_feature {
     return $class->SUPER::volume_has_feature(@args);
 }
 
+# The type that Proxmox VE 9 has dropped: a directory on a volume that storaged mounts.
+package PVE::Storage::Custom::Storaged::Glusterfs;
+
+sub derive_from {
+    my ($dir) = @_;
+
+    parent->import(-norequire => $dir);
+    return __PACKAGE__;
+}
+
+sub type       { return 'glusterfs' }
+sub properties { return {} } # see %EXTRA_PROPERTIES
+
+sub options {
+    my @optional = qw(bwlimit content create-base-path create-subdirs disable format max-protected-backups mkdir nodes
+        preallocation prune-backups server);
+
+    return { path => { fixed => 1 }, volume => { fixed => 1 }, map { $_ => { optional => 1 } } @optional };
+}
+
+sub plugindata {
+    return {
+        content                => [ +{ map { $_ => 1 } qw(backup images import iso snippets vztmpl) }, { images => 1 } ],
+        format                 => [ +{ map { $_ => 1 } qw(raw qcow2 vmdk) }, 'raw' ],
+        'sensitive-properties' => {},
+    };
+}
+
+sub check_config {
+    my ($class, $storeid, $config, $is_new, @more) = @_;
+
+    $config->{path} //= "/mnt/pve/$storeid" if $is_new;
+    return $class->SUPER::check_config($storeid, $config, $is_new, @more);
+}
+
+# Without the mount, disks would be created on the node's root file system.
+sub activate_storage {
+    my ($class, $storeid, $scfg, @more) = @_;
+
+    open(my $table, '<', '/proc/self/mounts') or die "can't read the mount table: $!\n";
+    my @mounts = grep { m{\A \S+ :/? \Q$scfg->{volume}\E (?:\.\w+)? \s \Q$scfg->{path}\E \s fuse\.glusterfs \s}x } <$table>;
+    close $table;
+    die "storage '$storeid' is not mounted: install storaged-glusterfs, and see 'storagectl status'\n" if !@mounts;
+    return $class->SUPER::activate_storage($storeid, $scfg, @more);
+}
+
 # Puts the subclasses in place.
 package PVE::Storage::Custom::Storaged::Type;
 
@@ -774,6 +820,8 @@ my %EXTRA_PROPERTIES = (
     rbd => { 'auto-repair' => 'boolean' },
 
     iscsi => { map { $_ => 'string' } qw(portals username mutual-username discovery-username discovery-mutual-username) },
+
+    glusterfs => { map { $_ => 'string' } qw(volume server2 transport) },
 );
 
 # By type: the class that we have replaced.
@@ -901,6 +949,11 @@ sub register {
         push @PVE::Storage::Plugin::SHARED_STORAGE, 'multipath';
         push @types,                                'multipath';
     }
+    if (!$plugins->{glusterfs}) {
+        PVE::Storage::Custom::Storaged::Glusterfs::derive_from($plugins->{dir})->register();
+        push @PVE::Storage::Plugin::SHARED_STORAGE, 'glusterfs';
+    }
+    push @types, 'glusterfs';
     $plugins->{lvm} = PVE::Storage::Custom::Storaged::LvmTemplates::derive_from($plugins->{lvm}) if $plugins->{lvm};
     PVE::Storage::Custom::Storaged::Type::replace($plugins, $_) for @types;
     return;

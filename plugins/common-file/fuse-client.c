@@ -18,11 +18,20 @@ static int add_words(StrList *argv, const char *const *words)
 static int add_scope(StrList *argv, const FuseClient *c)
 {
         char unit[256];
+        /* At shutdown it then ends after storaged, and so after the guests. */
+        const char *const words[] = { "systemd-run",
+                                      "--quiet",
+                                      "--collect",
+                                      "--scope",
+                                      unit,
+                                      "--property=Before=storaged.service",
+                                      "--property=After=network.target",
+                                      NULL };
 
         if (access("/run/systemd/system", F_OK) < 0)
                 return 0;
-        (void) snprintf(unit, sizeof(unit), "--unit=storaged-%s-%s-%d", c->type, c->storage, (int) getpid());
-        return add_words(argv, (const char *const[]) { "systemd-run", "--quiet", "--collect", "--scope", unit, NULL });
+        (void) snprintf(unit, sizeof(unit), "--unit=storaged-%s-%s-%08x", c->type, c->storage, arc4random());
+        return add_words(argv, words);
 }
 
 int fuse_client_start(const struct storaged_host *host, const FuseClient *c, STORAGED_ERR)

@@ -23,14 +23,16 @@ bool storage_is_foreign(const Schema *schema, const StorageConfig *s)
 
 bool storage_is_added_type(const StorageConfig *s)
 {
-        /* Without our package, another plugin of Proxmox VE may serve a type called nvme. */
-        return str_eq(s->type_name, "multipath") || (str_eq(s->type_name, "nvme") && s->type && s->type->has_plugin);
+        /* Without our package, Proxmox VE 8 or another plugin may serve a type of one of these names. */
+        bool may_be_theirs = str_eq(s->type_name, "nvme") || str_eq(s->type_name, "glusterfs");
+
+        return str_eq(s->type_name, "multipath") || (may_be_theirs && s->type && s->type->has_plugin);
 }
 
 bool type_has_package(const char *name)
 {
-        static const char *const ours[] = { "cephfs",  "cifs",      "dir", "iscsi", "lvm",
-                                            "lvmthin", "multipath", "nfs", "nvme",  "rbd" };
+        static const char *const ours[] = { "cephfs",  "cifs",      "dir", "glusterfs", "iscsi", "lvm",
+                                            "lvmthin", "multipath", "nfs", "nvme",      "rbd" };
 
         for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
                 if (str_eq(name, ours[i]))

@@ -115,3 +115,30 @@ guest ok = yes
         """For new connections."""
         (self.dir / f"{share}.conf").write_text("hosts deny =" + "".join(f" 10.77.1.{n}" for n in nodes) + "\n")
         self.run("smbcontrol smbd reload-config; smbcontrol smbd ping")
+
+
+class Gluster(Filer):
+    """Server 1 or 2 of a pool."""
+    PORT = 24007
+
+    def __init__(self, lab, n):
+        super().__init__(lab, f"gluster{n}", f"10.77.1.{250 + n}")
+
+    def up(self):
+        self.start(f"""mkdir /run/gluster
+                       glusterd --no-daemon --xlator-option management.transport.socket.bind-address={self.address} &""")
+
+    def gluster(self, words):
+        return self.run(f"gluster --mode=script {words}")
+
+    def join(self, other):
+        self.gluster(f"peer probe {other.address}")
+        wait_for("the pool", lambda: all("Peer in Cluster (Connected)" in s.gluster("peer status") for s in (self, other)), 60, 0.2)
+
+    def add_volume(self, name, *replicas):
+        bricks = " ".join(f"{s.address}:{s.home}/{name}" for s in (self, *replicas))
+        self.gluster(f"volume create {name} {f'replica {1 + len(replicas)}' if replicas else ''} {bricks} force")
+        self.gluster(f"volume start {name}")
+
+    def deny(self, volume, *nodes):
+        self.gluster(f"volume set {volume} auth.reject " + ",".join(f"10.77.1.{n}" for n in nodes))

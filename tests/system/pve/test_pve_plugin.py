@@ -300,11 +300,15 @@ class Plugin(DaemonTest):
                     env=dict(os.environ, PVE_APIVER=str(theirs)))
             self.assertEqual((r.out, r.err), (str(ours), ""))
 
+    def test_glusterfs_is_defined_and_needs_its_mount(self):
+        self.write_config(f"glusterfs: old\n\tpath {self.tmp}\n\tvolume vm\n\tdisable\n")
+        self.assertIn("'old' is not mounted", pveplugin.calls(self.root, ("vdisk_list", "old"))[0].error)
+
     def test_check_tells_whether_the_plugin_is_in_place(self):
         def check(change):
             return run(*STAND_IN, "-MPVE::Storage", "-e", f"{change}; do '{REPO}/pve/pve-check'").json
 
-        types = dict.fromkeys(("dir", "nfs", "lvm", "rbd", "multipath"), 1)
+        types = dict.fromkeys(("dir", "nfs", "glusterfs", "lvm", "rbd", "multipath"), 1)
         self.assertEqual(check(""), {"api": 15, "plugin": self.d.get("/version")["version"], "types": types, "problems": []})
         displaced = check("PVE::Storage::Plugin->private->{plugins}{lvm} = 'Other'")
         self.assertEqual(displaced["types"], dict(types, lvm=0))
@@ -318,7 +322,7 @@ class Plugin(DaemonTest):
         self.assertEqual(warnings("upgrade"), "")
         self.assertEqual([line.split()[-1] for line in warnings("remove").splitlines()], sorted(MANAGED))
         self.write_config("multipath: san\n")
-        self.assertIn("will delete the multipath storages", warnings("remove"))
+        self.assertIn("will delete the multipath and glusterfs storages", warnings("remove"))
 
 
 if __name__ == "__main__":

@@ -38,6 +38,13 @@ class Loading(DaemonTest):
         self.assertEqual(r.err, "")
         self.assertLessEqual(set(text.splitlines()), set(r.out.splitlines()))
 
+    def test_glusterfs_survives_a_rewrite_and_is_shared(self):
+        text = "glusterfs: old\n\tpath /mnt/pve/old\n\tvolume vm\n\tcontent iso\n\tserver a\n\tserver2 b\n\ttransport tcp\n"
+        r = perl("local $/; my $p = 'PVE::Storage::Plugin'; my $c = $p->parse_config('f', <STDIN>);"
+                 "$c->{ids}{old}{shared} or die; print $p->write_config('f', $c)", stdin=text.encode())
+        self.assertEqual(r.err, "")
+        self.assertLessEqual(set(text.splitlines()), set(r.out.splitlines()))
+
     def test_a_thin_storage_survives_a_rewrite_and_has_qcow2(self):
         text = "lvm: ibm\n\tvgname ibm\n\tthin 1\n\tthin-overcommit 200\n\tthin-step 16\n"
         r = perl("local $/; my $p = 'PVE::Storage::Plugin'; my $c = $p->parse_config('f', <STDIN>);"

@@ -1,0 +1,1 @@
+glusterfs_LIBS = -lmount -lpthread
