@@ -175,6 +175,13 @@ export const typeSummaries = catalogue({
     '文件服务器的导出目录',
     'Експорт файлового сервера',
   ],
+  cifs: [
+    'A share of a Windows or Samba server',
+    'Eine Freigabe eines Windows- oder Samba-Servers',
+    'Windows 或 Samba 服务器的共享',
+    'Спільний ресурс сервера Windows або Samba',
+  ],
+  glusterfs: ['A Gluster volume', 'Ein Gluster-Volume', 'Gluster 卷', 'Том Gluster'],
   rbd: ['Disk images in a pool', 'Disk-Images in einem Pool', '存储池中的磁盘映像', 'Образи дисків у пулі'],
   cephfs: [
     'Backups, ISO images and templates',
