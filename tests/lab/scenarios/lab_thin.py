@@ -37,7 +37,7 @@ class Growth(ThinCase):
     def test_polling_sees_writes_that_are_still_in_the_page_cache(self):
         self.run_on(1, "echo 0 > /proc/sys/vm/dirty_writeback_centisecs")
         self.addCleanup(self.run_on, 1, "echo 500 > /proc/sys/vm/dirty_writeback_centisecs")
-        guest = self.filler(115, 28, options=",cache=unsafe")
+        guest = self.filler(115, 28, options=",cache.direct=off,cache.no-flush=on")
         guest.start(1)
         self.grows_before_it_is_full(guest)
 
