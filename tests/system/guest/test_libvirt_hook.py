@@ -173,6 +173,24 @@ class Hook(DaemonTest):
         self.hook("n1", "release", "end", "-", xml=elsewhere)
         self.assertEqual(self.holders(ONE), [])
 
+    def test_layers_that_a_snapshot_has_outdated(self):
+        d, volid = self.nodes["n1"], "ch:100/vm-100-disk-0.qcow2"
+        d.pvesm("add", "dir", "ch", "--path", self.tmp + "/ch", "--content", "images", "--snapshot-as-volume-chain", "1")
+        d.alloc("ch", 100, "vm-100-disk-0.qcow2")
+        d.pvesm("snapshot", "add", volid, "s1")
+        top = d.path(volid)
+        s1, gone = (top.replace("/vm-", f"/snap-{name}-vm-") for name in ("s1", "gone"))
+
+        def domain(*files):
+            layers = "".join(f"<source file='{file}'/><backingStore>" for file in files) + "</backingStore>" * len(files)
+            return f"<domain><devices><disk type='file'>{layers}</disk></devices></domain>"
+        for above in ((), (self.tmp + "/overlay.qcow2",)):
+            for xml in (domain(*above, top), domain(*above, top, gone), domain(*above, top, s1, gone)):
+                self.assertIn("does not match its snapshots", self.hook("n1", "prepare", "begin", "-", xml=xml, check=False).err)
+                self.assertRegex(self.hook("n1", "restore", "begin", "-", xml=xml).out, r"<disk[^<]*<source[^<]*</disk>")
+            for operation in ("restore", "prepare"):
+                self.assertEqual(self.hook("n1", operation, "begin", "-", xml=domain(*above, top, s1)).out, "")
+
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain>", check=False).rc, 1)
