@@ -134,7 +134,9 @@ bool volume_wipe_begin(VolumeJob *j)
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);
         if (j->task)
-                task_log(j->task, "%s:%s is removed; zeroing its data", j->storage, j->volname);
+                task_log(j->task, "%s:%s%s", j->storage, j->volname,
+                         j->op == &volume_ops[VOLUME_FREE] ? " is removed; zeroing its data"
+                                                           : ": zeroing the freed space");
         if (run(j, "wipe", NULL, 0, on_wiped, &err) < 0)
                 volume_job_end(j, NULL, &err);
         return true;
