@@ -103,7 +103,8 @@ class Growth(ThinCase):
 
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
         guest = self.filler(114, 100, burst=8)
-        self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V spoiled; pvesm snapshot add $V first; pvesm activate $V")
+        self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V first; pvesm snapshot add $V spoiled; pvesm snapshot rollback $V first;"
+                       " pvesm activate $V")
         self.run_on(1, "lvchange --addtag storaged-deleting --addtag storaged-loose ibm/snap_vm-114-disk-0_spoiled.qcow2")  # by a failed merge
         guest.start(1, "-S")
         self.run_on(1, f"python3 -c {node.quote(PREPARE_MERGE.format(guest.volume))}")
