@@ -357,8 +357,10 @@ int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *
                                                  .is_current = str_eq(all->on, all->links[i].lv),
                                                  .is_deleting = all->links[i].is_deleting };
 
-                if (layer_is_thin(l, all->links[i].lv))
+                if (layer_is_thin(l, all->links[i].lv)) {
                         row.space = space_of_layer(l, vg_find(&l->state, all->links[i].lv));
+                        row.bytes = all->links[i].bytes;
+                }
                 r = fn(userdata, &row);
         }
         return r;

@@ -251,6 +251,8 @@ static void choose_snapshots(Plan *p)
                 p->stream = to->exports_with_snapshots;
         else if (!has_valid_names(p, snapshot_name_is_valid))
                 p->loss = "one has a name that is not 2 to 40 letters, digits, - or _, beginning with a letter";
+        else if (p->source->largest_snapshot > p->stat->size)
+                p->loss = "one is larger than the disk, so enlarge the disk first";
         else if (p->source->has_vmstate)
                 p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
 }

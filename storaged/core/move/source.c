@@ -2,6 +2,8 @@
 /* Collects the facts about a volume that its plan is made from. */
 #include "core/move/source.h"
 
+#include <sys/param.h>
+
 #include "core/guest/guest.h"
 #include "core/guest/overlays.h"
 #include "core/guest/places.h"
@@ -139,6 +141,7 @@ static int read_snapshots(Job *j, Source *s, StrList *names, struct storaged_err
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 r = strlist_adds(names, json_get_string(json_get_row(rows, i), "name") ?: "");
                 s->has_vmstate |= json_get(json_get_row(rows, i), "vmstate") != NULL;
+                s->largest_snapshot = MAX(s->largest_snapshot, json_get_uint(json_get_row(rows, i), "size", 0));
         }
         return move_check_memory(r, err);
 }

@@ -54,6 +54,7 @@ typedef struct Source {
         char *holder;  /* the node that has its lease, or NULL */
         char *overlay; /* the path of an image that is built on it, or NULL */
         StrList snapshots;
+        uint64_t largest_snapshot; /* its virtual size, if the storage tells */
         bool has_vmstate;          /* a snapshot contains the guest's memory */
         bool is_in_guest_snapshot; /* the guest's configuration refers to its snapshots */
         bool is_link;              /* a symbolic link */

@@ -248,6 +248,8 @@ static int snapshot_row(void *userdata, const struct storaged_snapshot *s)
                 call_add_uint(b, "vmstate", s->vm_state_bytes);
         if (s->size > offsetof(struct storaged_snapshot, is_deleting)) {
                 space_write(b, &s->space);
+                if (s->bytes > 0)
+                        call_add_uint(b, "size", s->bytes);
                 if (s->is_current)
                         call_add_uint(b, "current", 1);
                 if (s->is_deleting)

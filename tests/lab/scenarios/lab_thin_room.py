@@ -119,6 +119,17 @@ class Stopped(RoomCase):
         self.sh(f"pvesm snapshot rollback {self.thin} first")
         self.io(self.thin, "read -P 1 0 40M", "read -P 0 40M 20M")
 
+    def test_a_snapshot_that_is_larger_than_its_disk(self):
+        self.sh(f"V={self.thin}; pvesm alloc ibm {self.vmid} '' 64M; pvesm snapshot add $V small; pvesm resize $V 128M")
+        self.io(self.thin, "write -P 2 100M 1M")
+        self.sh(f"pvesm snapshot add {self.thin} large; pvesm snapshot rollback {self.thin} small")
+        self.refused(1, f"pvesm move {self.thin} files --format qcow2", "enlarge the disk first")
+        self.sh(f"pvesm resize {self.thin} 128M")
+        volume = self.move(self.thin, "files --format qcow2")
+        self.io(volume, "read -P 0 100M 1M")
+        self.sh(f"pvesm snapshot rollback {volume} large")
+        self.io(volume, "read -P 2 100M 1M")
+
     def test_copy_import_and_drain(self):
         volume, imported = self.file("2G", "write -P 5 1G 50M", form="raw"), f"ibm:vm-{self.vmid}-imported.qcow2"
         self.sh(f"pvesm copy {volume} ibm; pvesm export {volume} raw+size /run/stream; pvesm import {imported} raw+size /run/stream; rm /run/stream")
