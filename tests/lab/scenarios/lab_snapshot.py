@@ -135,6 +135,24 @@ class Stopped(SnapshotCase):
         self.refused(1, "virsh create /run/fixed.xml", "does not match its snapshots")
         self.run_on(1, f"virsh define {xml}")
 
+    def test_a_guest_does_not_start_without_libvirts_overlay(self):
+        guest, overlay = self.guest(Domain), "/var/lib/libvirt/images/backup.qcow2"
+        guest.freeze()
+        self.snapshot(guest, "add", "s1")
+        guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={overlay}")
+        guest.virsh("destroy")
+        self.refused(1, f"virsh start {guest.name}", f"its newest data was in the overlay {overlay}")
+        self.run_on(1, f"rm {overlay} /var/lib/storaged/saved/overlay*; virsh start {guest.name}")
+
+    def test_a_clone_does_not_start_without_its_template(self):
+        guest = self.guest(Domain)
+        guest.kill()
+        self.run_on(1, f"virsh undefine {guest.name}; pvesm template {guest.volume}; pvesm clone ibm:base-{self.vmid}-disk-0.qcow2 {self.vmid};"
+                       f" sed 's|<target|<backingStore/>&|; s|disk-0|disk-1|' /share/{guest.name}.xml > /run/fixed.xml;"
+                       f" virsh define /run/fixed.xml")
+        guest.volumes = [guest.volume.replace("disk-0", "disk-1")]
+        self.refused(1, f"virsh start {guest.name}", "does not match its snapshots or template")
+
     def test_internal_snapshots_are_neither_hidden_nor_lost(self):
         volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
         self.run_on(1, f"pvesm snapshot add {volume} s1; pvesm activate {volume}; qemu-img snapshot -c inner {disk}")

@@ -102,7 +102,7 @@ class Growth(ThinCase):
         self.wait_for_problem(1, "THIN_DISK_UNSAFE", plugged.volume)
 
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
-        guest = self.filler(114, 100, burst=8)
+        guest = self.filler(114, 100, size="1G", burst=8)
         self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V first; pvesm snapshot add $V spoiled; pvesm snapshot rollback $V first;"
                        " pvesm activate $V")
         self.run_on(1, "lvchange --addtag storaged-deleting --addtag storaged-loose ibm/snap_vm-114-disk-0_spoiled.qcow2")  # by a failed merge
