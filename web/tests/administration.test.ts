@@ -163,6 +163,13 @@ test('a realm is added and synced', async ({ page }) => {
   await act(page, 'corp', 'Sync', { 'Only show what would change': false });
   await close(page);
   expect(await control('pvesm', 'user', 'list')).toContain('u1@corp');
+  await control('pvesm', 'user', 'set', 'u1@corp', '--comment', 'on leave');
+  await act(page, 'corp', 'Sync', {
+    'What the directory no longer has': 'Remove, with its permissions',
+    'Only show what would change': false,
+  });
+  await close(page);
+  expect(await control('pvesm', 'user', 'list', '--output-format', 'json')).toContain('on leave');
   await act(page, 'corp', 'Edit', { Comment: 'Office' });
   await see(rowWith(page, 'corp'), 'Office');
   await checkThemes(page, 'realms');

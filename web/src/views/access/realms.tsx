@@ -96,19 +96,32 @@ const fields = (isNew: boolean): Field[] => [
   { ...commentField(), isAdvanced: isNew },
 ];
 
-const syncForm = (realm: string): FormSpec => ({
+const syncDefault = (options: Options | undefined, key: string) =>
+  new URLSearchParams(options?.['sync-defaults-options']?.replaceAll(',', '&')).get(key);
+
+const syncForm = (realm: string, options: Options | undefined): FormSpec => ({
   title: r('syncNamed', { realm }),
   fields: [
-    { name: 'scope', label: r('scope'), options: choices(['both', 'users', 'groups'], t) },
+    {
+      name: 'scope',
+      label: r('scope'),
+      options: choices(['both', 'users', 'groups'], t),
+      initial: syncDefault(options, 'scope') ?? 'both',
+    },
     {
       name: 'remove-vanished',
       label: r('vanished'),
       options: [
         { value: 'none', label: r('keep') },
-        { value: 'acl;entry;properties', label: r('purge') },
+        { value: 'acl;entry', label: r('purge') },
       ],
     },
-    { name: 'enable-new', label: r('enableNew'), kind: 'flag', initial: '1' },
+    {
+      name: 'enable-new',
+      label: r('enableNew'),
+      kind: 'flag',
+      initial: syncDefault(options, 'enable-new') ?? '1',
+    },
     { name: 'dry-run', label: r('preview'), kind: 'flag', initial: '1' },
   ],
   command: ['realm', 'sync', realm],
@@ -131,7 +144,7 @@ export function Realms() {
     const { data: options, error } = answers[realms.indexOf(row)] ?? {};
     const sync = formAction(
       obstacleOf({ privilege: 'Realm.AllocateUser', path: `/access/realm/${realm}` }),
-      syncForm(realm),
+      syncForm(realm, options),
       r('sync'),
     );
     return [
