@@ -202,21 +202,18 @@ static int is_commit_target(void *userdata, const VgLv *lv, const char *snap)
 }
 
 /*
- * While QEMU commits the top into its backing file, the guest's new data goes there, too. The guest can wait for room
- * and the job can't, so its target grows first. A failed merge may have left the same tags on other snapshots.
+ * While QEMU commits the top into its backing file, the guest's new data goes there, too. Without room, only the job
+ * fails. A failed merge may have left the same tags on other snapshots.
  */
-static void extend_commit_target(const Growth *g, STORAGED_VOL)
+static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char name[LVM_NAME_MAX];
-        Lvm *l = g->l;
 
-        if (g->bytes <= g->device.bytes || lvm_each_snapshot(l, vol, is_commit_target, NULL) == 0 ||
-            vg_reload(&l->state, &l->cmd, l->vg, &ignored) < 0 || !find_thin(l, g->name, &g->device))
-                return;
-        if (links_read_one(l, g->name, name) && layer_has_tag(l, name, DELETING_TAG) &&
-            lvm_before(l, "thin.merge-target", &ignored) == 0)
-                (void) thin_need(l, name, vg_find(&l->state, name)->bytes + g->bytes - g->device.bytes, &ignored);
+        if (lvm_each_snapshot(l, vol, is_commit_target, NULL) > 0 &&
+            vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0 && links_read_one(l, vol->name, name) &&
+            layer_has_tag(l, name, DELETING_TAG))
+                (void) thin_need(l, name, vg_find(&l->state, name)->bytes + more, &ignored);
 }
 
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
@@ -231,17 +228,19 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_unlocked = storaged_config_get_bool(args, "unlocked") };
         int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err)
                         ?: dm_lookup(l->vg, g.name, &g.device, err);
+        const uint64_t before = g.device.bytes;
 
         if (r < 0)
                 return r;
         if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
                 return error_set(err, -ESTALE, "volume %s:%s is no longer active on node %s", l->storage, g.name,
                                  l->host->node);
-        extend_commit_target(&g, &vol);
         r = extend_at_once(&g, err);
         if (r < 0 && r != -EUSERS)
                 r = extend_by_report(&g, err);
         if (r == 0)
                 r = dm_lookup(l->vg, g.name, &g.device, err);
+        if (r == 0 && g.device.bytes > before)
+                extend_commit_target(l, &vol, g.device.bytes - before);
         return r < 0 ? r : answer_with("size", g.device.bytes, ret, err);
 }
