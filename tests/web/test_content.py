@@ -33,6 +33,9 @@ class Stage(Scene, DaemonTest):
     def do_conf(self, vmid):
         return read(self.d, f"nodes/n1/qemu-server/{vmid}.conf")
 
+    def do_write_conf(self, vmid, text):
+        write_conf(self.d, vmid, text)
+
     def do_fill(self, name, mebibytes):
         fill(f"{DISKS}/{name}", mebibytes * MiB)
 

@@ -123,6 +123,7 @@ test('an alarm stands with its problem, and is acknowledged', async ({ page }) =
   await control('api', 'PUT', '/cluster/monitor', { interval: 1, delay: 0 });
   await page.goto('/storage');
   await see(row(page, 'tiny'), '10 MiB free');
+  await control('pvesm', 'notify', 'add', 'script', 'off', '--path', '/bin/true', '--disable', '1');
   await control('fill', 'tiny/filler', 9);
   await see(page, 'Nobody is notified');
   await checkThemes(page, 'alarm');
@@ -134,4 +135,73 @@ test('an alarm stands with its problem, and is acknowledged', async ({ page }) =
   ]);
   await control('unlink', 'tiny/filler');
   await gone(problems(page));
+});
+
+test('notes keep all their lines', async ({ page }) => {
+  const dialog = page.getByRole('dialog');
+  const route = `/nodes/n1/storage/fast/content/backup/${backup(7)}`;
+  await control('api', 'PUT', route, { notes: 'one\ntwo\nthree' });
+  await page.goto(`/storage/fast/volumes/backup%2F${backup(7)}`);
+  await see(page, 'one two three');
+  await choose(menu(page, backup(7)), 'Notes');
+  await press(field(dialog, 'Notes'), 'Control+End');
+  await page.keyboard.type('!');
+  await press(button(dialog, 'Save'));
+  await gone(dialog);
+  await see(page, 'one two three!');
+  expect(await control('api', 'GET', route)).toMatchObject({ notes: 'one\ntwo\nthree!' });
+});
+
+test("the doctor's findings join the first page, which does not wait for them", async ({ page }) => {
+  await control('write_conf', 120, 'scsi0: fast:120/vm-120-disk-0.raw\n');
+  await page.route('**/cluster/doctor*', async (route) => {
+    await see(row(page, 'fast'), /^Active/);
+    await route.continue();
+  });
+  await page.goto('/storage');
+  await see(problems(page), /Guest 120 .* no such volume/);
+  await see(page, 'Need attention 1');
+  for (const view of ['Storage', 'Cluster'])
+    await link(page, new RegExp(`^${view}.*attention: ?1$`)).waitFor();
+  await control('write_conf', 120, 'name: empty\n');
+});
+
+test('a guest keeps its snapshots and owns its disks', async ({ page }) => {
+  const dialog = page.getByRole('dialog');
+  const name = 'vm-121-disk-0.qcow2';
+  const volid = `fast:121/${name}`;
+  await control('pvesm', 'alloc', 'fast', '121', name, '16M');
+  for (const snapshot of ['pre', 'loose']) await control('pvesm', 'snapshot', 'add', volid, snapshot);
+  await control('write_conf', 121, `parent: pre\nscsi0: ${volid}\n\n[pre]\nscsi0: ${volid}\n`);
+  await page.goto(`/storage/fast/volumes/121%2F${name}`);
+  await expect.poll(() => button(page, 'Remove: loose').isEnabled()).toBe(true);
+  for (const verb of ['Remove', 'Roll back'])
+    expect(await button(page, `${verb}: pre`).isDisabled()).toBe(true);
+  await choose(menu(page, name), 'Rename');
+  await type(field(dialog, 'Guest ID'), '117');
+  await see(dialog, 'It is scsi0 of 121');
+  expect(await button(dialog, 'Rename').isDisabled()).toBe(true);
+});
+
+test('disabling a storage warns of its guests, and is a problem', async ({ page }) => {
+  const dialog = page.getByRole('dialog');
+  const warning = /no longer find their volumes: 104 erp, 117 build/;
+  await page.goto('/storage');
+  await choose(menu(page, 'fast'), 'Disable');
+  await see(dialog, warning);
+  await press(button(dialog, 'Disable fast'));
+  await see(problems(page), 'fast is disabled, but guests have volumes on it');
+  await see(page, 'Need attention 1');
+  await choose(menu(page, 'fast'), 'Enable');
+  await gone(problems(page));
+
+  await page.goto('/storage/fast/settings');
+  await press(button(page, 'More options…'));
+  await press(page.getByLabel(/^(Dis|En)abled?$/), 'Space');
+  await press(button(page, 'Save'));
+  await see(dialog, warning);
+  expect(await control('api', 'GET', '/storage/fast')).not.toHaveProperty('disable');
+  await press(button(dialog, 'Disable fast'));
+  await see(page, 'Saved.');
+  expect(await control('api', 'GET', '/storage/fast')).toMatchObject({ disable: 1 });
 });

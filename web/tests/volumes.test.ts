@@ -140,6 +140,7 @@ test('a storage is checked, disabled and removed', async ({ page }) => {
   await choose(page, 'tiny', 'Check now');
   await see(page, 'tiny was checked');
   await choose(page, 'tiny', 'Disable');
+  await confirm(page);
   await see(row(page, 'tiny'), 'Disabled');
   await choose(page, 'tiny', 'Enable');
   await see(row(page, 'tiny'), /^Active/);

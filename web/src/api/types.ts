@@ -31,6 +31,7 @@ export type RemovalPreview = Schema<'StorageRemains'>;
 export type Revision = Schema<'StorageRevision'>;
 export type Sample = Schema<'HistoryPoint'>;
 export type Snapshot = Schema<'Snapshot'>;
+export type StorageGuests = Answer<'/storage/{storage}/guests'>;
 export type StorageStatus = Schema<'ClusterStorage'>;
 export type StorageType = Schema<'StorageType'>;
 export type TaskStatus = Schema<'TaskStatus'>;

@@ -1,28 +1,32 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { request, useCluster, type ApiError } from '../../api';
+import { request, useApi, useCluster, type ApiError } from '../../api';
+import type { Options } from '../../api/queries';
+import { isProblem } from '../problems/model';
 import { useStorageRows } from '../storages/use-storages';
-import { problemsOf } from './model';
 import type { Finding } from './types';
 
 const RECHECK_MS = 30_000;
+export const ROUND_MS = 60_000;
 
 /**
  * The doctor tries every storage, which itself causes events. So it is not asked after each event,
- * but when a node or a storage gets into trouble or out of it, and regularly while it finds a problem.
+ * but when a node or a storage gets into trouble or out of it, and regularly: more often while it finds a problem.
  */
-export function useDoctor(route: string, enabled = true) {
+export function useDoctor(route: string, enabled = true, options?: Options<Finding[]>) {
   const { nodes } = useCluster();
   const storages = useStorageRows();
   const troubled = storages.data
-    ?.filter((row) => row.reason ?? row.node_reason)
+    ?.filter((row) => row.reason ?? row.node_reason ?? row.state === 'disabled')
     .map((row) => [row.node, row.storage, row.state]);
+  const listed = useApi<Finding[]>('/cluster/problems').data?.map(({ code }) => code);
   return useQuery<Finding[], ApiError>({
-    queryKey: ['doctor', route, nodes.map(({ online }) => online), troubled],
+    queryKey: ['doctor', route, nodes.map(({ online }) => online), troubled, [...new Set(listed)].sort()],
     queryFn: ({ signal }) => request('GET', route, {}, signal),
     enabled: enabled && nodes.length > 0 && storages.isFetched,
     placeholderData: keepPreviousData,
     refetchOnWindowFocus: false,
-    refetchInterval: ({ state }) => (state.error || problemsOf(state.data ?? []).length > 0) && RECHECK_MS,
+    refetchInterval: ({ state }) => (state.error || state.data?.some(isProblem) ? RECHECK_MS : ROUND_MS),
     gcTime: 0,
+    ...options,
   });
 }

@@ -1,6 +1,6 @@
 // The one list of problems. What several nodes report alike stands once, with the alarms that it has raised.
 import { path } from '../../api/client';
-import type { Alarm, Problem } from '../../api/types';
+import type { Alarm, Problem, StorageGuests } from '../../api/types';
 import { list, percent, size, sizeOf } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
@@ -31,6 +31,8 @@ const ADVICE_FOR_TERMINALS =
   /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE|FENCE_AGAIN|ARM_HA)/;
 const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
 
+export const isProblem = ({ severity }: Problem) => severity === 'error' || severity === 'warning';
+
 const unique = <T>(items: T[]) => [...new Set(items)];
 const few = (names: string[]) =>
   names.length > 5 ? `${names.slice(0, 5).join(', ')} (+${names.length - 5})` : list(names);
@@ -38,12 +40,7 @@ const sentences = (...parts: (string | false | undefined)[]) =>
   parts.flatMap((part) => (part ? part.replace(/(?<![.。])$/, '.') : [])).join(' ');
 const capitalized = (text: string) => text.replace(/^\p{Ll}(?=\p{L}*[ ,])/u, (first) => first.toUpperCase());
 const grouped = (problems: Problem[], keyOf: (problem: Problem) => unknown[]) =>
-  [
-    ...groupBy(
-      problems.filter(({ severity }) => severity === 'error' || severity === 'warning'),
-      (problem) => keyOf(problem).join('/'),
-    ),
-  ] as [string, Reports][];
+  [...groupBy(problems.filter(isProblem), (problem) => keyOf(problem).join('/'))] as [string, Reports][];
 const nodesOf = (reports: { node?: string }[]) => few(unique(reports.flatMap(({ node }) => node ?? [])));
 const seeWhy = (to: string) => ({ label: storagesText('seeWhy'), to });
 
@@ -211,5 +208,65 @@ export function listTroubles(storages: Storage[], problems: Problem[], alarms: A
   return [
     ...all,
     ...alarms.filter((alarm) => !all.some((trouble) => trouble.alarms.includes(alarm))).map(troubleOfAlarm),
+  ];
+}
+
+const subjectsOf = ({ object, storage, lun, member }: Problem) => [object, storage, lun, member];
+
+/** The doctor repeats the live list, which is newer. Whatever can raise an alarm is left to that list. */
+function isRepeated({ alarm, code, object }: Problem, troubles: Trouble[]): boolean {
+  if (alarm || code === 'ALARM_OPEN') return true;
+  const isConsequence = ['NODE_UNREACHABLE', 'HEALTH_UNKNOWN', 'IDENTITY_DIFFERS'].includes(code);
+  return troubles.some(({ key, state, storage, reports }) => {
+    const isAbout = (report: Problem) => !object || [storage, ...subjectsOf(report)].includes(object);
+    if (isConsequence && object && state === 'failed') return storage === object || reports.some(isAbout);
+    return key === code || reports.some((report) => report.code === code && isAbout(report));
+  });
+}
+
+/** A finding about a guest names its storage only as a part of the volume's ID. */
+const storageOf = ({ storage, check, code, object, summary }: Problem) =>
+  storage ??
+  (code.startsWith('GUEST_')
+    ? /'([\w.-]+):/.exec(summary)?.[1]
+    : ['storage', 'identity'].includes(check)
+      ? object
+      : undefined);
+
+/** What only the doctor finds. */
+export const troublesOfDoctor = (findings: Problem[], known: Trouble[]): Trouble[] =>
+  grouped(
+    findings.filter((finding) => isProblem(finding) && !isRepeated(finding, known)),
+    ({ code, object, summary }) => ['doctor', code, object, summary],
+  ).map((group) => {
+    const trouble = troubleOf(group);
+    const [finding] = group[1];
+    const subject = finding.object ?? nodesOf(group[1]);
+    return {
+      ...trouble,
+      title: trouble.title.includes(subject) ? capitalized(trouble.title) : `${subject}: ${trouble.title}`,
+      storage: storageOf(finding),
+      places: unique([...trouble.places, '/cluster']),
+    };
+  });
+
+/** Guests have volumes on a storage that is disabled on their node. */
+export function troublesOfDisabled({ id, rows, isDisabled }: Storage, guests: StorageGuests = []): Trouble[] {
+  const cutOff = guests.filter(
+    (guest) => isDisabled || rows.some(({ node, state }) => node === guest.node && state === 'disabled'),
+  );
+  if (cutOff.length === 0) return [];
+  const name = isDisabled ? id : storagesText('onNodes', { id, nodes: nodesOf(cutOff) });
+  return [
+    {
+      key: `${id}/disabled`,
+      storage: id,
+      state: 'warning',
+      title: t('disabledInUse', { name }),
+      detail: sentences(storagesText('affects', { guests: few(cutOff.map(guestLabel)) })),
+      action: { label: word('edit'), to: `${storageAddress(id)}/settings` },
+      places: [],
+      reports: [],
+    },
   ];
 }

@@ -1,6 +1,6 @@
 import { Link, useLocation } from 'wouter';
 import { path, request, useApi, useChange, useObstacle } from '../../api';
-import type { Alarm } from '../../api/types';
+import type { Alarm, Schema } from '../../api/types';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
@@ -19,7 +19,9 @@ export function Problems({ storage }: { storage?: string }) {
   const obstacle = useObstacle()({ privilege: 'Sys.Modify', readOnly: true });
   const acknowledge = useChange(acknowledgeAll);
   const hasAlarm = !storage && troubles.some(({ alarms }) => alarms?.length);
-  const targets = useApi<unknown[]>(hasAlarm ? '/cluster/monitor/targets' : undefined).data;
+  const targets = useApi<Schema<'NotificationTarget'>[]>(
+    hasAlarm ? '/cluster/monitor/targets' : undefined,
+  ).data;
 
   function buttonOf({ title, alarms = [] }: Trouble) {
     const open = alarms.filter(({ acknowledged }) => !acknowledged);
@@ -48,7 +50,7 @@ export function Problems({ storage }: { storage?: string }) {
           button: buttonOf(trouble),
         }))}
       />
-      {targets?.length === 0 && (
+      {targets?.every(({ disable, error }) => !!disable || !!error) && (
         <p className="ways check-note">
           <span className="dim">{t('noTarget')}</span>
           <Link href="/notifications">{t('addTarget')}</Link>

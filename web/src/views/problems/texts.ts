@@ -15,6 +15,12 @@ export const t = catalogue({
     '{n} 个 LUN 未在所有节点上就绪',
     'LUN, готових не на всіх вузлах: {n}',
   ],
+  disabledInUse: [
+    '{name} is disabled, but guests have volumes on it',
+    '{name} ist deaktiviert, aber Gäste haben dort Volumes',
+    '{name} 已禁用，但仍有客户机的卷在其上',
+    '{name} вимкнено, але машини мають там томи',
+  ],
   unread: [
     'The list of problems may be incomplete',
     'Die Liste der Probleme ist vielleicht unvollständig',

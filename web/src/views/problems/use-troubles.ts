@@ -1,14 +1,20 @@
+import { useQueries } from '@tanstack/react-query';
 import { useMemo } from 'react';
-import { type ApiError, useApi } from '../../api';
-import type { Alarm, Problem } from '../../api/types';
+import { type ApiError, path, useApi } from '../../api';
+import { usePermissions } from '../../api/obstacle';
+import { hasPrivilege } from '../../api/permissions';
+import { apiQuery } from '../../api/queries';
+import type { Alarm, Problem, StorageGuests } from '../../api/types';
 import type { Attention } from '../../frame/places';
 import { severityState, useHealth, useSources } from '../ceph/sources';
 import type { Health } from '../ceph/types';
+import { ROUND_MS, useDoctor } from '../cluster/use-doctor';
 import { cellsOf, isBad, worstOf } from '../san/model';
 import { useSan } from '../san/queries';
 import type { San } from '../san/types';
+import type { Storage } from '../storages/model';
 import { useStorages } from '../storages/use-storages';
-import { listTroubles, type Trouble, worstFirst } from './model';
+import { listTroubles, type Trouble, troublesOfDisabled, troublesOfDoctor, worstFirst } from './model';
 import { t } from './texts';
 
 /** Not each problem comes with an event. */
@@ -66,10 +72,31 @@ const unread = (error: ApiError | null): Trouble[] =>
       ]
     : [];
 
+/** The daemon does not check a disabled storage. */
+function useDisabledInUse(storages: Storage[] = []): Trouble[] {
+  const disabled = storages.filter(({ rows }) => rows.some(({ state }) => state === 'disabled'));
+  return useQueries({
+    queries: disabled.map(({ id }) => ({
+      ...apiQuery<StorageGuests>(path`/storage/${id}/guests`),
+      refetchInterval: ROUND_MS,
+    })),
+    combine: (answers) =>
+      disabled.flatMap((storage, index) => troublesOfDisabled(storage, answers[index]?.data)),
+  });
+}
+
 export function useTroubles(): Trouble[] {
   const { storages } = useStorages();
   const { data: problems, error } = useApi<Problem[]>('/cluster/problems', {}, POLLED);
   const { data: alarms, error: alarmError } = useApi<Alarm[]>('/cluster/alarms', {}, POLLED);
+  const permissions = usePermissions();
+  // The slow checks start once the list has arrived, and nothing waits for them.
+  const mayAsk = (privilege: string, on: string) =>
+    !!(problems ?? error) && !!permissions && hasPrivilege(permissions, privilege, on);
+  const { data: findings, error: doctorError } = useDoctor('/cluster/doctor', mayAsk('Sys.Audit', '/'), {
+    staleTime: ROUND_MS,
+  });
+  const disabled = useDisabledInUse(mayAsk('Datastore.Allocate', '/storage') ? storages : []);
   const san = useSan().data;
   const sources = useSources();
   const health = useHealth(sources.find((source) => source.storages.length > 0) ?? sources[0], {
@@ -78,8 +105,14 @@ export function useTroubles(): Trouble[] {
   return useMemo(() => {
     if (!storages || !(problems ?? error)) return worstFirst(listTroubles(storages ?? [], [], []));
     const listed = listTroubles(storages, problems ?? [], alarms ?? []);
-    return worstFirst([...unread(error ?? alarmError), ...withCeph(withSan(listed, san), health)]);
-  }, [storages, problems, error, alarms, alarmError, san, health]);
+    const known = withCeph(withSan(listed, san), health);
+    return worstFirst([
+      ...unread(error ?? alarmError ?? doctorError),
+      ...known,
+      ...disabled,
+      ...troublesOfDoctor(findings ?? [], known),
+    ]);
+  }, [storages, problems, error, alarms, alarmError, san, health, findings, doctorError, disabled]);
 }
 
 /** The count beside a view. The first page lists all problems, so it has no `place`. */

@@ -9,6 +9,8 @@ import { SameAs } from '../../parts/same-as';
 import { StorageFields } from '../add/fields';
 import { commandOptions, updateParams, type Values, valuesOf } from '../add/values';
 import { MANAGE_STORAGES } from '../storages/actions';
+import { splitList } from '../storages/names';
+import { WithdrawStorage } from '../storages/remove';
 import { useStorageTypes } from '../storages/schema';
 import { t as storagesText } from '../storages/texts';
 import { Conflict } from './conflict';
@@ -51,13 +53,17 @@ function SettingsForm({ id, type, current }: { id: string; type: StorageType; cu
   const obstacle =
     useObstacle()(MANAGE_STORAGES) ??
     (hasConflict ? t('resolveFirst') : hasChanges ? undefined : t(save.isSuccess ? 'saved' : 'unchanged'));
+  const [confirming, setConfirming] = useState<Revision>();
+  const disables = params.disable === '1';
+  const submit = (revision: Revision) =>
+    disables || params.nodes ? setConfirming(revision) : save.mutate(revision);
   // A conflict has a box of its own.
   const error =
     save.error?.status === 409 && save.variables?.revision !== current.revision ? null : save.error;
   return (
     <div className="two">
       <div className="stack">
-        <ApiForm id="settings" error={error} onSubmit={() => obstacle ?? save.mutate(base)}>
+        <ApiForm id="settings" error={error} onSubmit={() => obstacle ?? submit(base)}>
           <StorageFields type={type} values={values} onChange={edit} isEdit />
         </ApiForm>
         <div className="ways">
@@ -81,13 +87,21 @@ function SettingsForm({ id, type, current }: { id: string; type: StorageType; cu
         </div>
         {hasChanges && <SameAs words={['pvesm', 'set', id, ...commandOptions(type, params)]} />}
       </div>
+      {confirming && (
+        <WithdrawStorage
+          id={id}
+          nodes={disables ? undefined : splitList(params.nodes)}
+          run={() => Promise.resolve(save.mutate(confirming))}
+          onClose={() => setConfirming(undefined)}
+        />
+      )}
       {hasConflict && (
         <Conflict
           id={id}
           base={base}
           theirs={current}
           mine={values}
-          onUseMine={() => (hasChanges ? save.mutate(current) : discard())}
+          onUseMine={() => (hasChanges ? submit(current) : discard())}
           onUseTheirs={discard}
         />
       )}

@@ -288,6 +288,12 @@ export const t = catalogue({
     '{guest} 可能正在使用：{node} 无响应',
     'Можливо, використовує машина {guest}: {node} не відповідає',
   ],
+  guestsSnapshot: [
+    'This snapshot belongs to {guest}: use the tool that manages the guest',
+    'Dieser Snapshot gehört zu {guest}: das Werkzeug verwenden, das den Gast verwaltet',
+    '此快照属于 {guest}：请使用管理该客户机的工具',
+    'Цей знімок належить {guest}: скористайтеся засобом, що керує машиною',
+  ],
   detachFirst: [
     'It is {use}: remove it there first',
     'Es ist {use}: zuerst dort entfernen',

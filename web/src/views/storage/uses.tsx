@@ -65,6 +65,22 @@ export function whyKept(volume: Volume, uses: Uses): string | undefined {
   return use ? t('detachFirst', { use: tellUse(use) }) : whyOpen(volume, uses);
 }
 
+const whyUnknown = (volume: Volume, uses: Uses) =>
+  uses.of(volume) ? undefined : (uses.error?.message ?? word('loading'));
+
+/** A snapshot that a guest's configuration lists can't be removed or rolled back for one disk alone. */
+export function whySnapshotStays(volume: Volume, uses: Uses, name: string): string | undefined {
+  const use = uses.of(volume)?.find(({ section, role }) => section === name && role !== 'backing');
+  return use ? t('guestsSnapshot', { guest: guestOf(use) }) : whyUnknown(volume, uses);
+}
+
+/** The owner's privileges apply to a disk, and removing the owner can delete it. */
+export function whyOwnerStays(volume: Volume, uses: Uses, vmid: number): string | undefined {
+  if (vmid === volume.vmid) return undefined;
+  const use = uses.of(volume)?.find(({ guest }) => guest !== String(vmid));
+  return use ? t('detachFirst', { use: tellUse(use) }) : whyUnknown(volume, uses);
+}
+
 export function UseCell({ volume, uses }: { volume: Volume; uses: Uses }) {
   const all = uses.of(volume);
   const use = all?.[0];

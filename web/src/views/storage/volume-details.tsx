@@ -5,6 +5,7 @@ import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { QueryError } from '../../parts/feedback';
 import { shortName } from '../storages/names';
+import { Notes } from './backups';
 import { Holders } from './holders';
 import { useOnRemoval } from './removal';
 import { isDiskContent, type Site, supports } from './site';
@@ -12,7 +13,7 @@ import { RemoveSnapshot, RollBack } from './snapshot-dialogs';
 import { SnapshotTree } from './snapshot-tree';
 import { t } from './texts';
 import { THIN_FIGURES } from './thin';
-import { tellUse, useUses } from './uses';
+import { tellUse, useUses, whySnapshotStays } from './uses';
 import { guestsObstacle } from './volume-actions';
 import { Clone } from './volume-dialogs';
 
@@ -51,6 +52,7 @@ function Snapshots({ site, volume }: Props) {
             obstacle:
               denied ??
               obstacle ??
+              (Form === Clone ? undefined : whySnapshotStays(volume, uses, snapshot.name)) ??
               (snapshot.deleting && Form !== RemoveSnapshot ? t('halfRemoved') : undefined),
             run: () => setOpen({ Form, snapshot }),
           }))
@@ -72,7 +74,10 @@ export function VolumeDetails({ site, volume }: Props) {
     ),
     [t('format'), volume.format],
     [t('cloneOf'), volume.parent],
-    [t('notes'), volume.notes],
+    [
+      t('notes'),
+      site.isWorking && volume.notes !== undefined ? <Notes site={site} volume={volume} /> : volume.notes,
+    ],
     [t('openOn'), site.isWorking && isDiskContent(volume.content) && <Holders site={site} volume={volume} />],
   ] as const;
   const hasSnapshots = supports(site, volume, 'snapshot') || supports(site, volume, 'copy', 'snap');

@@ -11,7 +11,7 @@ import { shortName } from '../storages/names';
 import { command, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
-import { tellUse, useUses } from './uses';
+import { tellUse, useUses, whyOwnerStays } from './uses';
 
 export interface DialogProps {
   site: Site;
@@ -34,7 +34,7 @@ export const volumeTask = (
   run: () => finished(request(method, `${site.route}/${action}`, { volume: volume.volid, ...params })),
 });
 
-export const GuestField = (props: Pick<FieldProps, 'value' | 'onChange'>) => (
+export const GuestField = (props: Pick<FieldProps, 'value' | 'onChange' | 'error'>) => (
   <TextField name="vmid" label={t('guestId')} inputMode="numeric" isRequired {...props} />
 );
 
@@ -119,12 +119,18 @@ export function Rename(given: DialogProps) {
   const { props, note } = useGuestsNode(given);
   const [vmid, setVmid] = useState(String(props.volume.vmid ?? ''));
   const [name, setName] = useState('');
+  const uses = useUses(given.site);
+  const refusal = vmid ? whyOwnerStays(props.volume, uses, Number(vmid)) : undefined;
   const keepsGuest = Number(vmid) === props.volume.vmid;
   const task = volumeTask(props, t('rename'), 'POST', 'rename', { vmid, name: name || undefined });
   return (
     <Dialog
       {...task}
-      obstacle={keepsGuest && ['', shortName(props.volume)].includes(name) ? t('unchanged') : task.obstacle}
+      obstacle={
+        keepsGuest && ['', shortName(props.volume)].includes(name)
+          ? t('unchanged')
+          : (task.obstacle ?? refusal)
+      }
       command={command(
         props.site,
         'rename',
@@ -135,7 +141,7 @@ export function Rename(given: DialogProps) {
       )}
     >
       {note}
-      <GuestField value={vmid} onChange={setVmid} />
+      <GuestField error={refusal} value={vmid} onChange={setVmid} />
       <TextField
         name="name"
         label={word('name')}

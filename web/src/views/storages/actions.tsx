@@ -10,11 +10,11 @@ import { storageAddress } from './names';
 import { t } from './texts';
 
 const RemoveStorage = lazy(async () => ({ default: (await import('./remove')).RemoveStorage }));
+const WithdrawStorage = lazy(async () => ({ default: (await import('./remove')).WithdrawStorage }));
 
 export const MANAGE_STORAGES: Need = { privilege: 'Datastore.Allocate', path: '/storage' };
 
-const toggle = ({ id, isDisabled }: Storage) =>
-  request('PUT', path`/storage/${id}`, isDisabled ? { delete: 'disable' } : { disable: true });
+const enable = ({ id }: Storage) => request('PUT', path`/storage/${id}`, { delete: 'disable' });
 
 const checkNow = ({ id, rows }: Storage) =>
   Promise.all(
@@ -28,12 +28,15 @@ export function useStorageActions() {
   const obstacleOf = useObstacle();
   const obstacle = obstacleOf(MANAGE_STORAGES);
   const [removing, setRemoving] = useState<string>();
-  const change = useChange(toggle);
+  const [disabling, setDisabling] = useState<string>();
+  const change = useChange(enable);
   const check = useChange(checkNow);
 
   const actionsOf = (storage: Storage): Action[] => [
     { label: word('edit'), obstacle, run: () => navigate(`${storageAddress(storage.id)}/settings`) },
-    { label: t(storage.isDisabled ? 'enable' : 'disable'), obstacle, run: () => change.mutate(storage) },
+    storage.isDisabled
+      ? { label: t('enable'), obstacle, run: () => change.mutate(storage) }
+      : { label: `${t('disable')}…`, obstacle, run: () => setDisabling(storage.id) },
     {
       label: t('checkNow'),
       obstacle: obstacleOf({ privilege: 'Datastore.Audit', path: `/storage/${storage.id}`, readOnly: true }),
@@ -55,6 +58,14 @@ export function useStorageActions() {
             time: clockTime(check.submittedAt / 1000),
           })}
         </p>
+      )}
+      {disabling && (
+        <WithdrawStorage
+          id={disabling}
+          run={() => request('PUT', path`/storage/${disabling}`, { disable: true })}
+          command={['pvesm', 'set', disabling, '--disable', '1']}
+          onClose={() => setDisabling(undefined)}
+        />
       )}
       {removing && <RemoveStorage id={removing} onClose={() => setRemoving(undefined)} />}
     </Suspense>

@@ -14,6 +14,7 @@ import { Marks, Named, StateText } from '../../parts/state';
 import { Since } from '../../parts/time';
 import { PageSection } from '../../pf';
 import { Problems } from '../problems/problems';
+import { useTroubles } from '../problems/use-troubles';
 import { useStorageActions } from './actions';
 import { AddMenu } from './add-menu';
 import { contentLabel, stateOf, type Storage, totalUsage } from './model';
@@ -24,7 +25,7 @@ import { useStorages } from './use-storages';
 const FILTERS = [
   { value: 'all', accepts: () => true },
   { value: 'shared', accepts: (storage: Storage) => storage.isShared },
-  { value: 'attention', accepts: (storage: Storage) => !!storage.attention },
+  { value: 'attention', accepts: ({ id }: Storage, troubled: Set<string | undefined>) => troubled.has(id) },
 ] as const;
 
 /** The reason for a failure is too long for the cell, and stands above the table. */
@@ -99,16 +100,19 @@ export function Storages() {
   const [only] = useQueryParam('only');
   const [added] = useQueryParam('added');
   const { accepts } = FILTERS.find(({ value }) => value === only) ?? FILTERS[0];
+  const troubles = useTroubles();
+  const troubled = useMemo(() => new Set(troubles.map(({ storage }) => storage)), [troubles]);
   const shown = useMemo(
     () =>
       storages?.filter(
-        (storage) => accepts(storage) && matches(query, storage.id, storage.type, storage.description),
+        (storage) =>
+          accepts(storage, troubled) && matches(query, storage.id, storage.type, storage.description),
       ),
-    [storages, accepts, query],
+    [storages, accepts, troubled, query],
   );
   const choices = FILTERS.map(({ value, accepts }) => ({
     value,
-    label: `${t(value)} ${storages?.filter(accepts).length ?? ''}`,
+    label: `${t(value)} ${storages?.filter((storage) => accepts(storage, troubled)).length ?? ''}`,
   }));
 
   return (

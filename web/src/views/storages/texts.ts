@@ -83,6 +83,19 @@ export const t = catalogue({
 
   enable: ['Enable', 'Aktivieren', '启用', 'Увімкнути'],
   disable: ['Disable', 'Deaktivieren', '禁用', 'Вимкнути'],
+  disableNamed: ['Disable {id}', '{id} deaktivieren', '禁用 {id}', 'Вимкнути {id}'],
+  restrictNamed: [
+    'Restrict {id} to {nodes}',
+    '{id} auf {nodes} beschränken',
+    '将 {id} 限制到 {nodes}',
+    'Обмежити {id} вузлами {nodes}',
+  ],
+  dataStays: [
+    'No data is deleted.',
+    'Es werden keine Daten gelöscht.',
+    '不会删除任何数据。',
+    'Дані не буде видалено.',
+  ],
   drain: ['Drain…', 'Räumen…', '迁空…', 'Звільнити…'],
   group: ['Grow or shrink', 'Vergrößern oder verkleinern', '扩展或缩减', 'Збільшити або зменшити'],
   checkNow: ['Check now', 'Jetzt prüfen', '立即检查', 'Перевірити зараз'],
