@@ -203,6 +203,16 @@ class Hook(DaemonTest):
         self.hook("n1", "release", "end", "-", xml=disk.format(volume))
         self.hook("n1", "prepare", "begin", "-", xml=disk.format(volume))
 
+    def test_a_damaged_note_of_an_overlay_only_refuses_a_start(self):
+        xml = "<domain><devices><disk><source dev='/dev/vg/lv'/></disk></devices></domain>"
+        folder = self.tmp + "/n1/var/lib/storaged/saved"
+        os.makedirs(folder, exist_ok=True)
+        for text in ("", "{}", "[1]"):
+            with open(folder + "/overlay%2Fdev%2Fvg%2Flv.json", "w") as f:
+                f.write(text)
+            self.hook("n1", "started", "begin", "-", xml=xml)
+            self.assertIn("the note is damaged", self.hook("n1", "prepare", "begin", "-", xml=xml, check=False).err)
+
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain>", check=False).rc, 1)
