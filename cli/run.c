@@ -25,15 +25,25 @@
 
 #define FILE_MAX (1u << 20)
 
-int run_task(Cli *c)
+static int call_and_follow(Cli *c, FILE *log)
 {
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO_JSON *result = NULL;
         int r = cli_call_verb(c, &a);
 
         if (r == 0)
-                r = follow_answer(c, a.data, follow_log_file(c), &result);
+                r = follow_answer(c, a.data, log, &result);
         return r != 0 ? r : cli_show(c, result);
+}
+
+int run_task(Cli *c)
+{
+        return call_and_follow(c, follow_log_file(c));
+}
+
+int run_quiet_task(Cli *c)
+{
+        return call_and_follow(c, NULL);
 }
 
 int run_free(Cli *c)
@@ -158,7 +168,7 @@ int run_alloc(Cli *c)
 
 int run_resize(Cli *c)
 {
-        int r = run_warned(c);
+        int r = run_quiet_task(c);
 
         if (r == 0)
                 tell_size(c, args_get(&c->args, "volume"));

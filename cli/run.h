@@ -23,6 +23,7 @@ int run_list(Cli *c);
 int run_migrate(Cli *c);
 int run_notes(Cli *c);
 int run_prune(Cli *c);
-int run_task(Cli *c); /* makes the API call, follows its task, shows the result */
+int run_quiet_task(Cli *c); /* like run_task(), but of the log it shows only the warnings */
+int run_task(Cli *c);       /* makes the API call, follows its task, shows the result */
 int run_upload(Cli *c);
 int run_warned(Cli *c); /* makes the API call, prints warnings in its answer to stderr */

@@ -272,6 +272,14 @@ const Need *guest_find_drive(const Guest *g, const char *volid)
         return NULL;
 }
 
+const Need *guest_find_failed_disk(const Guest *g)
+{
+        GUEST_EACH_NEED (disk, g)
+                if (disk->io_status)
+                        return disk;
+        return NULL;
+}
+
 bool guest_has_name(const Guest *g, const char *name)
 {
         return str_eq(g->id, name) || str_eq(g->name, name);

@@ -70,6 +70,7 @@ typedef struct Guest {
         uint64_t vmid; /* 0: it has no <vmid>.conf */
         enum guest_owner owner;
         bool is_container;
+        bool is_template;   /* from <vmid>.conf; not in JSON */
         bool is_running;    /* also while it is paused */
         bool is_unasked;    /* only its configuration was read, so it may be running */
         bool is_persistent; /* libvirt has its definition */
@@ -138,6 +139,8 @@ bool need_is_exclusive(const Need *n);
 const Need *guest_find_need(const Guest *g, const char *volid);
 /* The drive with this volume id or path. Borrowed, or NULL. Both arguments may be NULL. */
 const Need *guest_find_drive(const Guest *g, const char *volid);
+/* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */
+const Need *guest_find_failed_disk(const Guest *g);
 /* Whether that is its id or its name. */
 bool guest_has_name(const Guest *g, const char *name);
 

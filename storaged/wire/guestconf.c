@@ -397,6 +397,8 @@ static int read_entry(const Entry *e, Guest *g)
                 return 0;
         if (!e->is_in_section && (is_word(e->key, "name") || is_word(e->key, "hostname")))
                 return set_text(&g->name, e->value);
+        if (!e->is_in_section && is_word(e->key, "template"))
+                g->is_template = is_word(e->value, "1");
         if (!e->is_in_section && is_word(e->key, "lock"))
                 return set_text(&g->lock, e->value);
         if (!e->is_in_section && is_word(e->key, "vmstatestorage"))
@@ -502,9 +504,21 @@ enum guestconf_role guestconf_role(const char *text, size_t len, const char *vol
         return highest;
 }
 
+/* In the largest unit that divides it. */
+static void add_size(StrBuf *b, uint64_t size)
+{
+        static const char *const units[] = { "", "K", "M", "G", "T", NULL };
+        size_t unit = 0;
+
+        for (; size % 1024 == 0 && units[unit + 1]; unit++)
+                size /= 1024;
+        strbuf_addf(b, "%llu%s", (unsigned long long) size, units[unit]);
+}
+
 static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBuf *ret)
 {
         Text volume = find_volume(e, change->from, e->line.p), format = option_of(e->value, "format=");
+        Text size = option_of(e->value, "size=");
 
         for (const char *p = e->line.p; p < e->line.p + e->line.len;)
                 if (p == volume.p) {
@@ -514,6 +528,9 @@ static void replace_in_line(const Entry *e, const GuestconfChange *change, StrBu
                 } else if (p == format.p && format.len > 0 && change->format) {
                         strbuf_adds(ret, change->format);
                         p += format.len;
+                } else if (p == size.p && size.len > 0 && change->size > 0) {
+                        add_size(ret, change->size);
+                        p += size.len;
                 } else {
                         strbuf_addc(ret, *p++);
                 }

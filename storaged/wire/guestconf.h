@@ -44,6 +44,7 @@ typedef struct GuestconfChange {
         const char *from, *to; /* `to` NULL: removes the line */
         const char *format;    /* replaces the option `format` where there is one; or NULL */
         bool in_snapshots;
+        uint64_t size; /* in bytes; replaces the option `size` where there is one; or 0 */
 } GuestconfChange;
 
 /* Appends the text with that change. All other bytes stay as they are. 0 or -ENOMEM. */

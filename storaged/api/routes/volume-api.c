@@ -17,6 +17,17 @@
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
+/* For core/guest/guard-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
+ */
+static const char *get_size_rule(Request *r, enum volume_op op)
+{
+        if (op != VOLUME_RESIZE && op != VOLUME_ROLLBACK)
+                return NULL;
+        if (request_get(r, "update-guest"))
+                return params_get_bool(&r->params, "update-guest", false) ? "must" : NULL;
+        return params_get_bool(&r->params, "reclaim", false) ? NULL : "try";
+}
+
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args)
 {
         VolumeCall call = {
@@ -33,7 +44,7 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
                 .peer = request_get(r, "migrated-from"),
         };
 
-        if (args)
+        if (args && json_add_string(args, "follow-size", get_size_rule(r, op)) >= 0)
                 claim_call(r->core, &call, &options, op == VOLUME_LIST ? request_on_volumes : request_on_reply, r);
         else
                 request_fail(r, -ENOMEM, NULL);
@@ -203,11 +214,20 @@ static const char *const stream_formats[] = { "raw+size", "tar+size", "qcow2+siz
           .type = PARAM_BOOLEAN,  \
           .arg = "update-guest",  \
           .description = "Change the configuration of a stopped guest that names the volume; default: 1." }
+#define UPDATE_SIZE                                                                                                  \
+        { .name = "update-guest",                                                                                    \
+          .type = PARAM_BOOLEAN,                                                                                     \
+          .description = "1: update the size in the guest's configuration, or refuse; 0: leave it. Default: update " \
+                         "it or warn; with reclaim, 0." }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
 static const ParamSpec path_params[] = { VOLUME_PARAM, SNAPSHOT, { 0 } };
-static const ParamSpec template_params[] = { VOLUME_PARAM, UPDATE_GUEST, RECLAIM_PARAM, SYNC_PARAM, { 0 } };
+static const ParamSpec template_params[] = { VOLUME_PARAM,  UPDATE_GUEST, IF_UNUSED_PARAM,
+                                             RECLAIM_PARAM, SYNC_PARAM,   { 0 } };
 static const ParamSpec snapshot_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED), RECLAIM_PARAM, SYNC_PARAM, { 0 } };
+static const ParamSpec rollback_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED),
+                                             UPDATE_SIZE,  RECLAIM_PARAM,
+                                             SYNC_PARAM,   { 0 } };
 static const ParamSpec reclaim_params[] = { VOLUME_PARAM, SYNC_PARAM, { 0 } };
 static const ParamSpec resize_params[] = {
         VOLUME_PARAM,
@@ -215,6 +235,7 @@ static const ParamSpec resize_params[] = {
           .type = PARAM_SIZE,
           .flags = PARAM_REQUIRED | PARAM_SIGNED_SIZE,
           .description = "New size in KiB, or a number with M, G or T; +SIZE grows the volume by that much." },
+        UPDATE_SIZE,
         RECLAIM_PARAM,
         SYNC_PARAM,
         { 0 },
@@ -368,7 +389,7 @@ const Route volume_routes[] = {
         ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle_snapshot),
         ROW("DELETE", "/snapshot", snapshot_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
             volume_handle_snapshot),
-        ROW("POST", "/rollback", snapshot_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
+        ROW("POST", "/rollback", rollback_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
             volume_handle),
         ROW("POST", "/prepare-merge", snapshot_params, VOLUME_PREPARE_MERGE, CHANGE,
             "Prepares a thin volume for its running guest to merge a snapshot.", volume_handle),

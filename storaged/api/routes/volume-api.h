@@ -24,6 +24,11 @@ extern const char *const upload_contents[], *const checksum_algorithms[];
         { .name = "sync",        \
           .type = PARAM_BOOLEAN, \
           .description = "Wait for completion and return the result, not the task." }
+#define IF_UNUSED_PARAM          \
+        { .name = "if-unused",   \
+          .type = PARAM_BOOLEAN, \
+          .arg = "if-unused",    \
+          .description = "Refuse if the configuration of a stopped guest names the volume." }
 #define BWLIMIT_MAX (INT64_C(1) << 40)
 #define BWLIMIT_PARAM            \
         { .name = "bwlimit",     \

@@ -82,6 +82,19 @@ static void check_exists(Round *round, const Guest *g, const Need *n)
                    n->section ? " in section " : "", n->section ?: "");
 }
 
+static void check_writable(Round *round, const Guest *g, const Need *n)
+{
+        const char *name = volid_get_file_name(n->volid);
+
+        if (g->vmid == 0 || g->is_template || g->is_running || g->lock || !need_is_drive(n) || n->is_readonly ||
+            !(str_skip(name, "base-") || str_skip(name, "basevol-")) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "warning", "GUEST_DISK_TEMPLATE", g->id,
+                   "give the guest a clone of it, or mark the guest as a template",
+                   "guest %s can't start: '%s' (%s) is a template, which can't be written", g->id, n->volid, n->slot);
+}
+
 static void check_held(Round *round, const Guest *g, const Need *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -125,6 +138,7 @@ void check_guests(Doctor *d)
                         if (!n->volid)
                                 continue;
                         check_exists(&round, g, n);
+                        check_writable(&round, g, n);
                         check_held(&round, g, n);
                 }
         if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The guard before the operations of core/volume, under their lock. For a rename, the configurations of the stopped
- * guests are locked before it and changed after it, so that Proxmox VE starts no guest in between.
+ * guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
+ * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
  */
 #include "core/guest/guard.h"
 
@@ -27,7 +28,8 @@ typedef struct Guarded {
         Inventory guests;
         VEC(size_t) followers; /* those of `guests` whose configurations follow the volume */
         VEC(int) locks;
-        json_object *renamed; /* the volume's new id */
+        json_object *result; /* of the operation; after a rename, the volume's new id */
+        bool is_harmless;    /* only the size in the configurations matters */
 } Guarded;
 
 static void guarded_free(void *data)
@@ -39,7 +41,7 @@ static void guarded_free(void *data)
                 closep(&g->locks.items[i]);
         VEC_DEINIT(&g->locks);
         VEC_DEINIT(&g->followers);
-        json_object_put(g->renamed);
+        json_object_put(g->result);
         free(g->volid);
         free(g);
 }
@@ -67,8 +69,6 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
 {
         int fd = -EBADF, r;
 
-        if (VEC_PUSH(&g->followers, (size_t) (guest - g->guests.guests.items)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
         if (access_require_guest(job_get_core(j), g->request->user, guest->id, err) < 0)
                 return -EACCES;
         if (!str_eq(guest->node, job_get_core(j)->node))
@@ -87,6 +87,51 @@ static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *
         if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
                 closep(&fd);
                 return error_set(err, -ENOMEM, "out of memory");
+        }
+        if (r >= 0 && VEC_PUSH(&g->followers, (size_t) (guest - g->guests.guests.items)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+static const char *get_size_rule(const VolumeJob *request)
+{
+        return json_get_string(request->args, "follow-size");
+}
+
+static void warn_of_stale_size(const Guarded *g, const struct storaged_error *why)
+{
+        AUTO(freep) char *line = NULL;
+
+        if (str_printf(&line, "WARN: the size in the guest's configuration is not updated: %s", why->text) >= 0)
+                report(g->request, line);
+}
+
+/* Scripts resize from any node, and with the storage's privileges alone. They only get a warning. */
+static int judge_stale_size(const Guarded *g, const struct storaged_error *why, struct storaged_error *err)
+{
+        if (why->code == -ECANCELED || str_eq(get_size_rule(g->request), "must")) {
+                *err = *why;
+                return why->code;
+        }
+        warn_of_stale_size(g, why);
+        return 0;
+}
+
+static int prepare_size_followers(Job *j, Guarded *g, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        if (g->is_harmless && job_inventory_of_configs(j, &g->guests, &why) < 0)
+                return judge_stale_size(g, &why, err);
+        INVENTORY_EACH (guest, &g->guests) {
+                const Need *n = guest_find_drive(guest, g->volid);
+                const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
+                bool is_ours = s && (s->is_shared || str_eq(guest->node, job_get_core(j)->node));
+
+                if (r >= 0 && n && n->is_configured && !n->pinned && guest->vmid > 0 && is_ours &&
+                    prepare_follower(j, g, guest, n, &why) < 0)
+                        r = judge_stale_size(g, &why, err);
         }
         return r;
 }
@@ -147,7 +192,7 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
 
                 if (verdict == GUARD_SWITCH && follows)
                         r = prepare_follower(j, g, guest, n, err);
-                if (verdict == GUARD_WARN && json_get_bool(g->request->args, "if-unused", false))
+                if (verdict != GUARD_PASS && json_get_bool(g->request->args, "if-unused", false))
                         return error_set(err, -EBUSY, "volume '%s' is %s of guest %s: remove it from the guest first",
                                          g->volid, n->slot, guest->id);
                 if (verdict == GUARD_WARN &&
@@ -157,6 +202,8 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
                             guest->id, guest->node, g->volid, n->slot) >= 0)
                         report(g->request, line);
         }
+        if (r >= 0 && get_size_rule(g->request))
+                r = prepare_size_followers(j, g, err);
         /* The task that had the lock may have started the guest. */
         return r < 0 || g->locks.n == 0 ? r : job_guard_under_lock(j, &g->query, intent, &again, err);
 }
@@ -272,16 +319,41 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 return check_handover(j, g, err);
         if (is_op(g->request, VOLUME_DEACTIVATE))
                 return job_guard(j, g->volid, NULL, GUARD_RELEASE, err);
+        if (g->is_harmless)
+                return prepare_size_followers(j, g, err);
         return check_change(j, g, intent_of(g->request), err);
 }
 
-/* --- after a rename */
+/* --- after a rename, or a change of the size */
+
+static int follow_size_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Guarded *g = data;
+        const VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = g->request->volname };
+        AUTO_JSON *stat = NULL;
+        int r;
+
+        (void) ret, (void) err;
+        job_undo(j);
+        r = job_volume(j, &call, &stat, &why);
+        for (size_t i = 0; r >= 0 && i < g->followers.n; i++) {
+                const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
+                const char *volid = guest_find_drive(guest, g->volid)->volid;
+                const GuestSwitch pair = { volid, volid, .size = json_get_uint(stat, "size", 0) };
+
+                r = job_guest_switch_locked(j, guest, &pair, 1, &why);
+        }
+        if (r < 0) /* no failure, or the caller would grow the volume once more */
+                warn_of_stale_size(g, &why);
+        return 0;
+}
 
 static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Guarded *g = data;
-        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->renamed), .with_snapshots = true };
+        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->result), .with_snapshots = true };
         VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
         AUTO_JSON *path = NULL;
         int r;
@@ -317,21 +389,25 @@ static void on_followed(void *userdata, const Reply *reply, const struct storage
         Guarded *g = userdata;
 
         (void) reply;
-        volume_job_end(g->request, g->renamed, err);
+        volume_job_end(g->request, g->result, err);
 }
 
-static void on_renamed(void *userdata, const Reply *reply, const struct storaged_error *err)
+static void on_changed(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Guarded *g = userdata;
+        bool is_rename = !get_size_rule(g->request);
 
         g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for it */
-        g->renamed = json_object_get(reply->data);
-        if (err || !g->renamed)
+        g->result = json_object_get(reply->data);
+        if (err || (is_rename && !g->result))
                 on_followed(g, NULL, err);
         else
                 job_begin(g->request->core,
-                          &(JobSpec) { .name = "follow", .id = g->volid, .run = follow_run, .data = g }, on_followed,
-                          g);
+                          &(JobSpec) { .name = "follow",
+                                       .id = g->volid,
+                                       .run = is_rename ? follow_run : follow_size_run,
+                                       .data = g },
+                          on_followed, g);
 }
 
 static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -344,7 +420,7 @@ static void on_checked(void *userdata, const Reply *reply, const struct storaged
                 return;
         }
         if (g->followers.n > 0)
-                g->request->before_end = on_renamed;
+                g->request->before_end = on_changed;
         volume_job_proceed(g->request);
 }
 
@@ -380,7 +456,8 @@ static bool is_concerned(const VolumeJob *request)
                 return s->is_shared && !str_eq(json_get_string(args, "step"), "prepare");
         if (is_op(request, VOLUME_DEACTIVATE))
                 return !json_get(args, "snapshot") && !json_get(args, "only_lease");
-        return volume_op_has(request->op, OP_WRITES) && !is_harmless(request, s);
+        return volume_op_has(request->op, OP_WRITES) &&
+               (!is_harmless(request, s) || (get_size_rule(request) && request->is_guard_final));
 }
 
 static Guarded *guarded_new(VolumeJob *request)
@@ -400,6 +477,8 @@ static Guarded *guarded_new(VolumeJob *request)
                 return NULL;
         }
         g->request = request;
+        g->is_harmless =
+                get_size_rule(request) && is_harmless(request, config_find(request->core->config, request->storage));
         g->query = guard_get_query(g->volid, intent_of(request));
         g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
         g->query.part = INVENTORY_BEFORE_LOCK;

@@ -67,7 +67,8 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
         enum guest_names names = names_of(e, pair->from, pair->to);
         enum guestconf_role role = guestconf_role(e->text, e->len, pair->from);
         GuestconfChange change = { pair->from, pair->to, pair->format,
-                                   .in_snapshots = pair->with_snapshots || role == GUESTCONF_SNAPSHOT };
+                                   .in_snapshots = pair->with_snapshots || role == GUESTCONF_SNAPSHOT,
+                                   .size = pair->size };
 
         if (names == GUEST_NAMES_NEITHER)
                 return error_set(err, -ESTALE, "the configuration of guest %u names neither '%s' nor '%s'", e->vmid,
@@ -78,6 +79,8 @@ static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
                 change = (GuestconfChange) { .from = pair->from };
         if (guestconf_replace(e->text, e->len, &change, &b) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        if (b.len == e->len && memcmp(b.data, e->text, b.len) == 0)
+                return 0;
         free(e->text);
         e->len = b.len;
         e->text = strbuf_take(&b);

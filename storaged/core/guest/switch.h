@@ -8,6 +8,7 @@ typedef struct GuestSwitch {
         const char *from, *to;        /* volume ids */
         const char *to_path, *format; /* as `pvesm path` prints it; raw or qcow2 */
         bool with_snapshots;          /* the snapshots have moved, too; otherwise their sections keep `from` */
+        uint64_t size;                /* not 0: `to` is `from`, and this is its new size, for a <vmid>.conf */
 } GuestSwitch;
 
 /* False for plain QEMU without a <vmid>.conf, and for a transient domain. */

@@ -237,7 +237,8 @@ static int add_use(json_object *rows, const char *volid, const Guest *g, const N
             json_add_string(row, "slot", n->slot) < 0 ||
             json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||
             json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
-            json_add_bool01(row, "open", need_is_in_use(g, n)) < 0)
+            json_add_bool01(row, "open", need_is_in_use(g, n)) < 0 ||
+            (str_eq(g->state, "io-error") && json_add_bool01(row, "io-error", true) < 0))
                 return -ENOMEM;
         return json_add_string(row, "state", state);
 }

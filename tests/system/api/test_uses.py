@@ -32,6 +32,19 @@ class Uses(AccessTest):
         self.assertEqual(self.uses(self.account("ann", "/storage PVEDatastoreAdmin"), "guest", "name", "slot")[self.boot], (None, None, "scsi0"))
         self.assertEqual(self.uses(self.account("bob", "/storage PVEDatastoreUser")), {})
 
+    def test_a_template_only_if_unused(self):
+        def unbootable():
+            return [row["object"] for row in self.d.get("/nodes/n1/doctor") if row["code"] == "GUEST_DISK_TEMPLATE"]
+        route = self.d.at("vm", "/template")
+        self.assertIn("scsi0 of guest 100", self.fails(self.d.request("POST", route, {"volume": self.boot, "if-unused": 1})))
+        self.d.post(route, volume=self.spare, if_unused=1, sync=1)
+        self.assertEqual(unbootable(), [])
+        done = self.d.pvesm("template", self.boot)
+        self.assertIn("can't be written", done.err)
+        self.assertEqual(unbootable(), ["100"])
+        write_conf(self.d, 100, f"template: 1\nscsi0: {done.out.strip()}\n")
+        self.assertEqual(unbootable(), [])
+
     def test_removal_only_if_unused(self):
         def remove(volid):
             return self.d.request("DELETE", self.d.at("vm", f"/content/{volid}"), {"if-unused": 1})

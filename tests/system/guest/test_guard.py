@@ -200,6 +200,28 @@ class OneNode(Refusals, DaemonTest):
         self.assertIn("can't be written", self.d.pvesm("task", "log", task).out)
         self.assertEqual(conf.read_text().count("virtio0: st:100/base-100-boot.qcow2,"), 2)
 
+    def test_a_stopped_guest_follows_the_size(self):
+        text = f"virtio0: {self.volid},size=%s,ssd=1\nvirtio1: st:100/vm-100-disk-9.raw,size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n"
+        conf = self.conf(text % "1M")
+        self.d.pvesm("resize", self.volid, "1G")
+        self.assertEqual(conf.read_text(), text % "1G")
+        self.d.pvesm("snapshot", self.volid, "small")
+        self.d.pvesm("resize", self.volid, "+1M")
+        self.assertEqual(conf.read_text(), text % "1025M")
+        self.d.pvesm("rollback", self.volid, "small")
+        self.assertEqual(conf.read_text(), text % "1G")
+        for params in {"update_guest": 0}, {"reclaim": 1}:
+            self.d.put(self.d.at("st", "/resize"), volume=self.volid, size="+1M", sync=1, **params)
+            self.assertEqual(conf.read_text(), text % "1G")
+
+    def test_a_size_that_cannot_follow_warns_or_refuses(self):
+        text = f"lock: backup\nvirtio0: {self.volid},size=1M\n"
+        conf = self.conf(text)
+        strict = self.d.request("PUT", self.d.at("st", "/resize"), {"volume": self.volid, "size": "2G", "update-guest": 1})
+        self.assertIn("the guest is locked (backup)", self.fails(strict))
+        self.assertIn("is not updated", self.d.pvesm("resize", self.volid, "1G").err)
+        self.assertEqual(conf.read_text(), text)
+
     def test_proxmox_changes_its_configuration_itself(self):
         text = f"lock: clone\nvirtio0: {self.volid}\n"
         conf = self.conf(text)
