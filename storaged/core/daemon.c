@@ -639,6 +639,7 @@ Core *daemon_free(Core *c)
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->first_seen));
+        json_object_put(TAKE(c->pauses));
         json_object_put(TAKE(c->pve_state));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);

@@ -5,6 +5,8 @@
 #include "core/failover/problems.h"
 #include "core/fencing/fence-status.h"
 #include "core/fencing/power.h"
+#include "core/guest/resume.h"
+#include "core/monitor/delivery.h"
 #include "core/monitor/problems.h"
 #include "core/thin/thin.h"
 
@@ -19,5 +21,7 @@ const ProblemCheck problem_checks[] = {
         { "storages", problems_of_storages },
         { "thin disks", problems_of_thin_disks },
         { "paths", problems_of_luns },
+        { "paused guests", problems_of_paused_guests },
+        { "notifications", problems_of_targets },
         { 0 },
 };

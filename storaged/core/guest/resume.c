@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * QEMU itself records why a guest is paused: its state is io-error, and the disk has an io-status. So we keep no list
+ * QEMU itself records why a guest is paused: its state is io-error, and the disk has an io-status. So we act on no list
  * that could be lost or outdated, and a guest that somebody paused is never touched. If the storage still fails, QEMU
  * pauses the guest again, and the guest sees no error.
  */
@@ -13,6 +13,7 @@
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
+#include "core/guest/pauses.h"
 #include "core/guest/policy.h"
 #include "core/ha-store/gate.h"
 #include "host/guest-process.h"
@@ -21,6 +22,7 @@
 #define ROOM_ENOUGH (UINT64_C(256) << 20) /* or a hundredth of the storage */
 #define SPACING_USEC USEC_PER_SEC
 #define INTERVAL_USEC (30 * USEC_PER_SEC)
+#define FRESH_USEC (10 * USEC_PER_SEC) /* for somebody who reads the list of problems */
 
 enum outcome { OUTCOME_WAITING, OUTCOME_READY, OUTCOME_RESUMED };
 
@@ -120,14 +122,6 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
         return r;
 }
 
-static bool has_failed_disk(const Guest *g)
-{
-        GUEST_EACH_NEED (disk, g)
-                if (disk->io_status)
-                        return true;
-        return false;
-}
-
 /* While the guest was paused, another node may have taken its disk over and written to it. */
 static int check_owner(Job *j, const Guest *g, const char *storage, const char *volid, struct storaged_error *err)
 {
@@ -142,7 +136,7 @@ static int check_owner(Job *j, const Guest *g, const char *storage, const char *
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
         /* Until the migration is committed, its manager may still continue the source's copy. */
-        if (r >= 0 && str_eq(v->lease.partner, c->node) && !has_failed_disk(g))
+        if (r >= 0 && str_eq(v->lease.partner, c->node) && !guest_find_failed_disk(g))
                 return error_set(err, -EBUSY, "its migration to this node is not committed yet");
         return r < 0 ? r : resume_check_lease(v, c->node, g->owner, err);
 }
@@ -229,9 +223,17 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
         const InventoryQuery query = { INVENTORY_VISIBLE, .volid = volid };
         int r = job_read_policy(j, &round.policy, err) ?: job_inventory_here(j, &query, &round.guests, err);
 
-        INVENTORY_EACH (g, &round.guests)
-                if (r >= 0 && g->pid == pid && str_eq(g->state, "io-error"))
-                        return handle(j, &round, g, err) == OUTCOME_RESUMED ? 0 : err->code;
+        INVENTORY_EACH (g, &round.guests) {
+                bool is_paused = str_eq(g->state, "io-error");
+
+                if (r < 0 || g->pid != pid)
+                        continue;
+                if (is_paused && handle(j, &round, g, err) != OUTCOME_RESUMED)
+                        return err->code;
+                pauses_forget(job_get_core(j), g);
+                if (is_paused)
+                        return 0;
+        }
         return r < 0 ? r : error_set(err, -EALREADY, "its state has changed meanwhile");
 }
 
@@ -240,11 +242,20 @@ static int by_order(const void *a, const void *b, void *policy)
         return policy_compare(policy, ((const Paused *) a)->guest, ((const Paused *) b)->guest);
 }
 
+static const char *why_it_stays(const Round *round, const Paused *p)
+{
+        if (p->outcome == OUTCOME_WAITING)
+                return p->why.code == -EALREADY ? NULL : p->why.text;
+        return p->outcome == OUTCOME_READY && !round->policy.is_auto ? "automatic resuming is off" : NULL;
+}
+
 /* The policy has been read. */
 static int handle_all(Job *j, Round *round, struct storaged_error *err)
 {
         int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err);
 
+        if (r >= 0 && pauses_keep(job_get_core(j), &round->guests) < 0)
+                r = error_oom(err);
         INVENTORY_EACH (g, &round->guests)
                 if (r >= 0 && str_eq(g->state, "io-error") && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
                         r = error_oom(err);
@@ -255,6 +266,9 @@ static int handle_all(Job *j, Round *round, struct storaged_error *err)
                         r = job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err);
                 if (r >= 0)
                         p->outcome = handle(j, round, p->guest, &p->why);
+                if (r >= 0 &&
+                    pauses_note(job_get_core(j), p->guest, why_it_stays(round, p), p->outcome == OUTCOME_RESUMED) < 0)
+                        r = error_oom(err);
         }
         return r;
 }
@@ -267,6 +281,8 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
 
         if (r < 0)
                 return r;
+        if (round.mode == RESUME_NOW && round.paused.n > 0) /* to see whether they keep running */
+                duty_want(job_get_core(j), &resume_duty, SPACING_USEC);
         VEC_EACH (p, &round.paused) {
                 json_object *row = json_push_object(rows);
 
@@ -295,6 +311,22 @@ void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
  * guests stays idle.
  */
 
+/* 0 if no guest runs, else 1. */
+static int examine(Job *j, Round *round, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r;
+
+        if (!guest_process_any_qemu(c->paths.root))
+                return pauses_keep(c, &round->guests) < 0 ? error_oom(err) : 0;
+        r = job_read_policy(j, &round->policy, err);
+        if (!round->policy.is_auto)
+                round->mode = RESUME_DRY_RUN;
+        if (r >= 0)
+                r = handle_all(j, round, err);
+        return r < 0 ? r : 1;
+}
+
 static int look(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(round_deinit) Round round = { .mode = RESUME_NOW };
@@ -303,15 +335,27 @@ static int look(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         c->resume_looked_usec = now_usec();
-        if (!guest_process_any_qemu(c->paths.root))
-                return 0;
-        r = job_read_policy(j, &round.policy, err);
-        if (r >= 0 && round.policy.is_auto)
-                r = handle_all(j, &round, err);
-        if (r < 0 || round.paused.n > 0)
-                return r < 0 ? r : DUTY_E_AGAIN;
+        r = examine(j, &round, err);
+        if (r <= 0)
+                return r;
+        if (round.paused.n > 0)
+                return DUTY_E_AGAIN;
         duty_want(c, &resume_duty, INTERVAL_USEC);
         return 0;
+}
+
+/* Only the doctor waits for the guests' monitors. If that fails, the last look still counts. */
+void problems_of_paused_guests(Problems *list)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(round_deinit) Round round = { .mode = RESUME_DRY_RUN };
+        Core *c = list->core;
+
+        if (list->use == PROBLEMS_EXAMINED)
+                (void) examine(list->job, &round, &ignored);
+        if (round.paused.n > 0 || now_usec() - c->resume_looked_usec > FRESH_USEC)
+                duty_want(c, &resume_duty, 0);
+        pauses_report(list);
 }
 
 static bool has_changed(Core *c, const char *storage)

@@ -3,6 +3,7 @@
 /* Resumes the guests of this node that an I/O error has paused, once their storages are back. */
 #include "core/guest/records.h"
 #include "core/job/duty.h"
+#include "core/problem/problem.h"
 #include "core/storage/storage.h"
 #include "wire/guest.h"
 
@@ -14,6 +15,8 @@ enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
 /* Does the same whenever a guest may be able to continue, unless the policy forbids it. */
 extern const Duty resume_duty;
+/* A check of problem/problem.h: the guests that stay paused. */
+void problems_of_paused_guests(Problems *list);
 
 /*
  * Resumes one guest at once, if only thin disks have paused it. `names` are those of its thin volumes, which all have

@@ -39,6 +39,9 @@ int delivery_init(Delivery *d, const char *worker_path)
 {
         const char *slash = strrchr(worker_path, '/');
 
+        d->failures = json_object_new_object();
+        if (!d->failures)
+                return -ENOMEM;
         return str_printf(&d->helper_path, "%.*sstoraged-notify", slash ? (int) (slash + 1 - worker_path) : 0,
                           worker_path);
 }
@@ -47,6 +50,7 @@ void delivery_deinit(Delivery *d)
 {
         free(TAKE(d->helper_path));
         (void) json_object_put(TAKE(d->options));
+        (void) json_object_put(TAKE(d->failures));
 }
 
 static int is_set(void *flag)
@@ -139,6 +143,15 @@ static int add_proxy(Job *j, Sending *s)
         return str_printf(&s->input, "%s", json_text(input));
 }
 
+/* Without memory, the failure is only in the log. */
+static void note_result(Delivery *d, const char *name, int result)
+{
+        if (result >= 0)
+                json_object_object_del(d->failures, name);
+        else if (result != -ECANCELED && !json_get(d->failures, name))
+                (void) json_add_int(d->failures, name, time(NULL));
+}
+
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -156,6 +169,7 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
         r = job_thread(j, step, sending_run, s, &why);
         s->delivery->n_sent += r >= 0;
         s->delivery->n_failed += r < 0;
+        note_result(s->delivery, name, r);
         return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, "can't notify '%s': %s", name, why.text) : 0;
 }
 
@@ -171,4 +185,25 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
         if (json_add_int(alarm, "since", time(NULL)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_deliver(j, target, "test", alarm, err);
+}
+
+/* The reason may quote the target's address, which takes more privileges to read than the list does. */
+void problems_of_targets(Problems *list)
+{
+        const Monitor *m = list->core->monitor;
+
+        if (!m || !m->is_config_known)
+                return;
+        json_object_object_foreach (m->delivery->failures, name, since) {
+                json_object *target = notify_config_find(&m->config, name);
+                const Problem p = {
+                        "TARGET_FAILED", .object = name, .since = json_object_get_uint64(since),
+                        .remedy = "test the target from that node to see why; a successful test ends this warning"
+                };
+
+                if (!target)
+                        json_object_object_del(m->delivery->failures, name);
+                else if (notify_target_is_usable(target))
+                        problem_add(list, &p, "node '%s' could not notify target '%s'", list->core->node, name);
+        }
 }

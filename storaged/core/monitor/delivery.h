@@ -2,10 +2,12 @@
 #pragma once
 /* Sends a notification to a target, by a process of its own. */
 #include "core/job/job.h"
+#include "core/problem/problem.h"
 
 typedef struct Delivery {
         char *helper_path;
-        json_object *options; /* datacenter.cfg, when it could last be read */
+        json_object *options;  /* datacenter.cfg, when it could last be read */
+        json_object *failures; /* {name: since when} of the targets whose last message from this node has failed */
         uint64_t n_sent, n_failed;
 } Delivery;
 
@@ -21,3 +23,5 @@ void delivery_deinit(Delivery *d);
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err);
 /* Sends a made-up alarm. */
 int job_deliver_test(Job *j, json_object *target, struct storaged_error *err);
+/* A check of problem/problem.h: the targets that this node has failed to reach. */
+void problems_of_targets(Problems *list);

@@ -5,7 +5,8 @@ import os
 import resource
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, needs_program, needs_root, run
+from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from monitoring import Inbox, run_round
 from qemuguest import QemuGuest, counts, damage, small_storage, write_conf
 
 
@@ -88,6 +89,31 @@ class Resume(DaemonTest):
         self.assertEqual(guest.state(), "io-error")
         self.assertEqual(self.report(), [("web", "resumed")])
         counts(guest.path)
+
+    def test_a_guest_that_stays_paused_is_a_problem_and_an_alarm(self):
+        def paused(view):
+            return [(p["severity"], p["storage"], p["summary"]) for p in self.d.get(f"/cluster/{view}") if p["code"] == "GUEST_PAUSED"]
+        self.d.pvesm("guest", "policy", "--auto", "0")
+        self.d.pvesm("monitor", "set", "--delay", "0", "--interval", "1")
+        inbox, alarm = Inbox(self.d, self.tmp), "guest-paused:web@n1"
+        fill = small_storage(self, self.d, "one")
+        guest, _ = self.guest("web", "one"), self.guest("idle", "one")
+        filler = fill()
+        guest.qmp("cont")
+        guest.wait_state("io-error")
+        os.unlink(filler)
+        self.d.settled("one", "active")
+        expected = [("error", "one", "guest web on node 'n1' is paused by a disk error: automatic resuming is off")]
+        self.assertEqual(paused("doctor"), expected)
+        inbox.expect(alarm, "raised", self.d)
+        self.d.stop()
+        self.start_daemon()
+        wait_until(lambda: paused("problems") == expected, "the problem")
+        run_round(self.d)
+        self.assertEqual((inbox.events(alarm), guest.state()), (["raised"], "io-error"))
+        self.report()
+        inbox.expect(alarm, "ended", self.d)
+        self.assertEqual(paused("problems") + paused("doctor"), [])
 
     def test_the_policy_keeps_what_is_not_given(self):
         self.d.pvesm("guest", "policy", "--order", "a,b", "--skip", "c", "--delay", "3")

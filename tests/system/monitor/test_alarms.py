@@ -212,6 +212,19 @@ class OneNode(DaemonTest):
         with open(self.tmp + "/key", encoding="ascii") as key, open(self.tmp + "/cert", encoding="ascii") as cert:
             self.d.post("/nodes/n1/certificates/custom", certificates=cert.read(), key=key.read(), force=1)
 
+    def test_a_target_that_fails_is_a_problem(self):
+        def failed(view="problems"):
+            return [p["object"] for p in self.d.get(f"/cluster/{view}") if p["code"] == "TARGET_FAILED"]
+        for name in "pager", "old":
+            self.d.pvesm("notify", "add", "script", name, "--path", "/bin/false")
+        self.d.add_dir("st", self.path)
+        self.use(90)
+        wait_until(lambda: len(failed()) == 2, "both failures")
+        self.d.pvesm("notify", "remove", "old")
+        self.assertEqual(failed("doctor"), ["pager"])
+        self.d.put("/cluster/monitor/targets/pager", path="/bin/true")
+        wait_until(lambda: not failed(), "the next attempt")
+
     def test_certificate_expires(self):
         self.set_certificate(15)
         self.assert_quiet()

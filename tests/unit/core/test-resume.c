@@ -8,6 +8,7 @@
 
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
+#include "core/guest/pauses.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
 
@@ -109,9 +110,43 @@ static void an_id_goes_before_a_name_and_a_running_guest_before_others(void **st
         assert_null(inventory_find_named(&v, "10"));
 }
 
+static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resumed)
+{
+        AUTO(problems_deinit) Problems list = { c };
+
+        assert_int_equal(pauses_keep(c, &(Inventory) { .guests = { .items = g, .n = 1 } }), 0);
+        if (str_eq(g->state, "io-error"))
+                assert_int_equal(pauses_note(c, g, why, is_resumed), 0);
+        pauses_report(&list);
+        return list.found.n;
+}
+
+static void only_a_pause_that_lasts_is_a_problem(void **state)
+{
+        Need disk = { .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace" };
+        Guest g = { .id = "1", .is_running = true, .state = "io-error", .needs = { .items = &disk, .n = 1 } };
+        Core c = { .node = "n1", .thin = (void *) state };
+
+        assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* it is about to grow */
+        pauses_forget(&c, &g);
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
+        assert_int_equal(json_add_uint(json_get(c.pauses, "1"), "first", now_usec() - 5 * USEC_PER_SEC), 0);
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 1); /* resuming does not help */
+        g.state = NULL;
+        assert_int_equal(count_after_look(&c, &g, NULL, false), 1); /* its monitor is busy */
+        g.state = "running";
+        assert_int_equal(count_after_look(&c, &g, NULL, false), 0);
+        g.state = "io-error";
+        disk.io_status = "failed";
+        assert_int_equal(count_after_look(&c, &g, "storage 'san' is inactive", false), 1);
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
+        json_object_put(c.pauses);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_a_pause_that_lasts_is_a_problem),
                 cmocka_unit_test(the_policy_orders_before_the_guests_and_their_ids),
                 cmocka_unit_test(only_whole_names_are_skipped),
                 cmocka_unit_test(a_full_storage_stops_only_a_disk_that_lacked_space),

@@ -76,6 +76,46 @@ export const alarms: ReasonTexts = {
     "节点 '{node}' 无法使用集群目录：{reason}",
     "'{node}' не може користуватися каталогом кластера: {reason}",
   ],
+  GUEST_PAUSED: [
+    "Gast {value} auf Knoten '{node}' ist wegen eines Disk-Fehlers angehalten: {reason}",
+    "节点 '{node}' 上的客户机 {value} 因磁盘错误而暂停：{reason}",
+    "машину {value} на вузлі '{node}' призупинено через помилку диска: {reason}",
+  ],
+  DISK_KEEPS_FAILING: [
+    'seine Disk fällt immer wieder aus',
+    '其磁盘反复出错',
+    'її диск знову й знову дає збій',
+  ],
+  RESUME_IS_OFF: [
+    'automatisches Fortsetzen ist ausgeschaltet',
+    '自动恢复已关闭',
+    'автоматичне відновлення вимкнено',
+  ],
+  DO_RESUME_GUEST: [
+    'die Ursache beheben; bleibt der Gast angehalten, auf seinem Knoten `pvesm guest resume` ausführen',
+    '请排除原因；若客户机仍暂停，在其节点上运行 `pvesm guest resume`',
+    'усуньте причину; якщо машина лишається призупиненою, виконайте на її вузлі `pvesm guest resume`',
+  ],
+  TARGET_FAILED: [
+    "Knoten '{node}' konnte das Ziel '{name}' nicht benachrichtigen",
+    "节点 '{node}' 无法通知目标 '{name}'",
+    "вузол '{node}' не зміг сповістити отримувача '{name}'",
+  ],
+  DO_TEST_TARGET: [
+    'ein Test von diesem Knoten aus zeigt den Grund; ein erfolgreicher Test beendet diese Warnung',
+    '从该节点测试此目标以查看原因；测试成功后此警告即消失',
+    'перевірте отримувача з цього вузла, щоб побачити причину; успішна перевірка знімає це попередження',
+  ],
+  GUEST_DISK_TEMPLATE: [
+    "Gast {value} kann nicht starten: '{volume}' ({text}) ist eine Vorlage und nicht beschreibbar",
+    "客户机 {value} 无法启动：'{volume}'（{text}）是模板，不可写入",
+    "машина {value} не може запуститися: '{volume}' ({text}) є шаблоном, у який не можна записувати",
+  ],
+  DO_CLONE_TEMPLATE: [
+    'dem Gast einen Klon davon geben oder den Gast als Vorlage kennzeichnen',
+    '请为客户机改用其克隆，或将客户机标记为模板',
+    'дайте машині його клон або позначте машину як шаблон',
+  ],
   CERTIFICATE_EXPIRES: [
     "das {name}-Zertifikat von '{node}' läuft am {text} ab",
     "节点 '{node}' 的 {name} 证书将于 {text} 过期",
