@@ -2,9 +2,12 @@ import type { UserConfig } from 'vite';
 import { licenses } from './tools/licenses';
 import { manual } from './tools/manual';
 import { precompress } from './tools/precompress';
+import { translations } from './tools/translations';
+import { unusedStyles } from './tools/unused-styles';
 
 export default {
-  plugins: [licenses(), manual(), precompress()],
+  plugins: [licenses(), manual(), translations(), precompress()],
+  css: { postcss: { plugins: [unusedStyles] } },
   build: {
     outDir: '../build/web',
     emptyOutDir: true,

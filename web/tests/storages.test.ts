@@ -5,6 +5,13 @@ import { median, timeOf } from './measure';
 
 for (const tag of ['en', 'uk'])
   test(`the login and the first page are at most 300 kB, with fonts: ${tag}`, async ({ visitor: page }) => {
+    // Reasons without a code load translations of their own.
+    const data = [
+      'volume ibm:vm-1-a: cannot read its snapshots: out of memory',
+      "can't connect to multipathd: Connection refused",
+      'LUN 3600 is write-protected; lift that on the array',
+    ].map((summary, at) => ({ node: 'n1', check: 'any', severity: 'error', code: `ANY_${at}`, summary }));
+    await page.route('**/cluster/problems*', (route) => route.fulfill({ json: { data } }));
     await page.goto('/');
     await field(page, 'User').waitFor();
     // It takes effect with the login.
@@ -12,6 +19,10 @@ for (const tag of ['en', 'uk'])
     await submitLogin(page);
     await page.locator(`html[lang=${tag}]`).waitFor();
     await row(page, 'images').waitFor();
+    await see(page, 'multipathd');
+    if (tag !== 'en')
+      for (const english of [/its snapshots/, /connect to/, /write-protected/])
+        await gone(page.getByText(english));
     const files = await page.evaluate(async () => {
       await document.fonts.ready;
       return performance

@@ -1,8 +1,7 @@
 // Theme and language follow the browser until the user chooses.
-import { request } from '../api/client';
 import { session } from '../api/session';
 import { type Language, language, matchLanguage } from '../i18n';
-import { loadPhrases, loadReasons } from '../i18n/reasons';
+import { loadReasons } from '../i18n/reasons';
 import { createStore } from '../store';
 
 const systemIsDark = matchMedia('(prefers-color-scheme: dark)');
@@ -15,21 +14,16 @@ function applyTheme() {
   document.documentElement.classList.toggle('pf-v6-theme-dark', isDark.get());
 }
 
-/** Only a user who is logged in may read them. */
-const knownMessages = async () =>
-  session.get()?.isExpired || !session.get()
-    ? []
-    : request<{ code: string; text: string }[]>('GET', '/messages').catch(() => []);
+/** From tools/translations.ts. */
+declare const TRANSLATIONS: string;
 
-const fetchPhrases = () =>
-  void knownMessages()
-    .then(loadPhrases)
-    .catch(() => undefined);
+const file = async (name: string) =>
+  ((await import(/* @vite-ignore */ `${TRANSLATIONS}-${name}.js`)) as { default: unknown }).default;
 
 async function applyLanguage() {
   const tag = matchLanguage([localStorage.getItem('language') ?? '', ...navigator.languages]);
   // If they cannot be loaded, the daemon's sentences stay in English.
-  if (tag !== 'en') await loadReasons(fetchPhrases).catch(() => undefined);
+  if (tag !== 'en') await loadReasons(tag, file).catch(() => undefined);
   document.documentElement.lang = tag;
   language.set(tag);
 }

@@ -1,10 +1,28 @@
 import { afterEach, expect, test } from 'vitest';
-import { catalogue, language, LANGUAGES, matchLanguage, type Translations } from '.';
+import { catalogue, type Language, language, LANGUAGES, matchLanguage, type Translations } from '.';
+import { translationFiles } from '../../tools/translations';
 import { duration, size, sizeOf } from './format';
 import { phrases } from './phrases';
-import { loadPhrases, loadReasons, reasonText } from './reasons';
+import { loadReasons, reasonText } from './reasons';
+import { shardsFor, splitPhrases } from './shards';
 
 afterEach(() => language.set('en'));
+
+const files = translationFiles();
+
+async function speak(tag: Language, from = files) {
+  await loadReasons(tag, (name) => Promise.resolve(from[name]));
+  language.set(tag);
+}
+
+/** The first look asks for the index, and the second for the shards. */
+async function translated(sentence: string) {
+  for (let look = 0; look < 2; look++) {
+    reasonText(sentence);
+    await new Promise(setImmediate);
+  }
+  return reasonText(sentence);
+}
 
 const t = catalogue({
   nodes: [
@@ -55,8 +73,7 @@ test('sizes and durations', () => {
 });
 
 test('a reason is translated completely or not at all', async () => {
-  await loadReasons();
-  language.set('de');
+  await speak('de');
   const offline = (node: unknown) => reasonText('original', { code: 'NODE_OFFLINE', values: { node } });
   expect(offline('n2')).toBe("Knoten 'n2' ist offline");
   expect(offline(undefined)).toBe('original');
@@ -64,17 +81,15 @@ test('a reason is translated completely or not at all', async () => {
 });
 
 test('a reason without a code is found by its wording', async () => {
-  await loadReasons();
-  await loadPhrases([{ code: 'NODE_OFFLINE', text: "node '{node}' is offline" }]);
   const nested = "disk vda: node n2 can't reach it: node 'n2' is offline";
   expect(reasonText(nested)).toBe(nested);
-  language.set('de');
-  expect(reasonText(nested)).toBe("Disk vda: Knoten n2 erreicht sie nicht: Knoten 'n2' ist offline");
-  expect(reasonText('it is a symbolic link; delete it with `storagectl free`')).toBe(
+  await speak('de');
+  expect(await translated(nested)).toBe("Disk vda: Knoten n2 erreicht sie nicht: Knoten 'n2' ist offline");
+  expect(await translated('it is a symbolic link; delete it with `storagectl free`')).toBe(
     'es ist ein symbolischer Link; es mit `storagectl free` löschen',
   );
-  expect(reasonText("user '{1} $&' already exists")).toBe("Benutzer '{1} $&' gibt es schon");
-  expect(reasonText('from a newer daemon')).toBe('from a newer daemon');
+  expect(await translated("user '{1} $&' already exists")).toBe("Benutzer '{1} $&' gibt es schon");
+  expect(await translated('from a newer daemon')).toBe('from a newer daemon');
 });
 
 test.each([
@@ -95,20 +110,28 @@ test.each([
     'Volume ibm:vm-1-a: „Snapshots lesen“ schlug fehl: kein Arbeitsspeicher frei',
   ],
 ])('the parts of a reason are translated: %s', async (english, german) => {
-  await loadReasons();
-  await loadPhrases([{ code: 'ON_STORAGE', text: "storage '{storage}': {reason}" }]);
-  language.set('de');
-  expect(reasonText(english)).toBe(german);
+  await speak('de');
+  expect(await translated(english)).toBe(german);
 });
 
 test('each phrase is found, and keeps its values', async () => {
-  await loadPhrases();
+  const uncoded = translationFiles(phrases);
   const filled = (text = '') => text.replace(/\{(\d+)\}/g, '<$1>');
   for (const [position, tag] of LANGUAGES.entries()) {
-    language.set(tag);
+    if (tag !== 'en') await speak(tag, uncoded);
+    await translated(phrases.map(([english]) => english).join(' ')); // loads all shards
     for (const row of phrases) {
       expect.soft(reasonText(filled(row[0]))).toBe(filled(row[position]));
       expect.soft(row[position]?.match(/\{\d+\}/g)?.sort()).toEqual(row[0]?.match(/\{\d+\}/g)?.sort());
     }
   }
+});
+
+test('a sentence asks for its own shard, and for few others', () => {
+  const { index, shards } = splitPhrases(phrases);
+  const asked = shards.flatMap((rows, own) =>
+    rows.map(([english = '']) => ({ own, all: new Set(shardsFor(english, index)) })),
+  );
+  expect(asked.filter(({ own, all }) => !all.has(own))).toEqual([]);
+  expect(asked.reduce((sum, { all }) => sum + all.size, 0) / asked.length).toBeLessThan(3);
 });

@@ -6,15 +6,15 @@ interface Entry {
   /** The English text before, between and after the values. */
   fixed: string[];
   names: string[];
-  translations: string[];
+  translation: string;
 }
 
-function entryOf([english = '', ...translations]: string[]): Entry {
+function entryOf([english = '', translation = english]: string[]): Entry {
   const parts = english.split(VALUE);
   return {
     fixed: parts.filter((_, at) => at % 2 === 0),
     names: parts.filter((_, at) => at % 2 === 1),
-    translations,
+    translation,
   };
 }
 
@@ -34,19 +34,19 @@ function valuesIn(sentence: string, fixed: string[]): string[] | undefined {
   return rest || (!first && values[0]?.includes(': ')) ? undefined : values;
 }
 
-/** Each row is an English text and its translations. The text that leaves the least to its values wins. */
+/** Each row is an English text and its translation. The text that leaves the least to its values wins. */
 export function phraseBook(rows: string[][]) {
   const entries = rows.map(entryOf).sort((a, b) => b.fixed.join('').length - a.fixed.join('').length);
   // Only those that begin with the sentence's first letter, or with a value, can match.
   const candidates: Record<string, Entry[]> = {};
   const beginningWith = (letter: string) =>
     (candidates[letter] ??= entries.filter(({ fixed: [first] }) => !first || first.startsWith(letter)));
-  return function translate(sentence: string, position: number, depth = 0): string {
+  return function translate(sentence: string, depth = 0): string {
     if (depth === NESTING_MAX || !sentence.includes(' ')) return sentence;
-    const inner = (part = '') => translate(part, position, depth + 1);
-    for (const { fixed, names, translations } of beginningWith(sentence.charAt(0))) {
+    const inner = (part = '') => translate(part, depth + 1);
+    for (const { fixed, names, translation } of beginningWith(sentence.charAt(0))) {
       const values = valuesIn(sentence, fixed);
-      const parts = values && translations[position]?.split(VALUE);
+      const parts = values && translation.split(VALUE);
       if (parts)
         return parts.map((part, at) => (at % 2 ? inner(values[names.indexOf(part)]) : part)).join('');
     }

@@ -1,6 +1,8 @@
 // The daemon sends a code beside the sentences that it knows (GET /messages). Others are found by their wording.
-import { language } from '.';
+import { type Language, language } from '.';
 import { createStore } from '../store';
+import { phraseBook } from './phrase-book';
+import { shardsFor } from './shards';
 
 export interface Message {
   code: string;
@@ -9,45 +11,60 @@ export interface Message {
 
 export type ReasonTexts = Record<string, readonly [de: string, zh: string, uk: string]>;
 
-const POSITION = { de: 0, zh: 1, uk: 2 } as const;
-let texts: ReasonTexts = {};
-let onFirstPhrase: (() => void) | undefined;
+/** Reads one of the files of tools/translations.ts. */
+type Reader = (name: string) => Promise<unknown>;
 
-/** Views are rendered again when it has arrived. */
-export const loadedPhrases = createStore<((sentence: string, position: number) => string) | undefined>(
-  undefined,
-);
+const translators: Partial<
+  Record<Language, { texts: Record<string, string>; lookUp: (sentence: string) => string }>
+> = {};
 
-/** English needs none of them. The phrases are large, so `onNeed` is called when the first one is wanted. */
-export async function loadReasons(onNeed?: () => void) {
-  texts = (await import('./reason-texts')).reasonTexts;
-  onFirstPhrase = onNeed;
+/** Counts their arrivals: views are rendered again after each. */
+export const loadedPhrases = createStore(0);
+
+/** A sentence is translated with the phrases that have arrived, and asks for those that it lacks. */
+function lazyPhraseBook(tag: Language, file: Reader) {
+  const rows: string[][] = [];
+  const asked = new Set<number | 'index'>();
+  let marks: string[] = [];
+  let book: ReturnType<typeof phraseBook> | undefined;
+
+  async function readIndex() {
+    const { index, common } = (await file(`${tag}-index`)) as { index: string[]; common: string[][] };
+    marks = index;
+    return common;
+  }
+
+  async function load(part: number | 'index') {
+    if (asked.has(part)) return;
+    asked.add(part);
+    rows.push(...((await (part === 'index' ? readIndex() : file(`${tag}-${part}`))) as string[][]));
+    book = undefined;
+    loadedPhrases.set(loadedPhrases.get() + 1);
+  }
+
+  return (sentence: string) => {
+    // What cannot be loaded stays in English.
+    for (const part of ['index' as const, ...shardsFor(sentence, marks)]) load(part).catch(() => undefined);
+    return (book ??= phraseBook(rows))(sentence);
+  };
 }
 
-/** With `known`, a sentence that has a code is also found where an answer omits that. */
-export async function loadPhrases(known: { code: string; text: string }[] = []) {
-  const [{ phrases }, { phraseBook }] = await Promise.all([import('./phrases'), import('./phrase-book')]);
-  loadedPhrases.set(
-    phraseBook([...phrases, ...known.map(({ code, text }) => [text, ...(texts[code] ?? [])])]),
-  );
+/** English needs none of them. */
+export async function loadReasons(tag: Language, file: Reader) {
+  const texts = (await file(`${tag}-codes`)) as Record<string, string>;
+  translators[tag] = { texts, lookUp: lazyPhraseBook(tag, file) };
 }
 
 function byWording(sentence: string): string {
-  const tag = language.get();
-  if (tag === 'en' || !sentence.includes(' ')) return sentence;
-  onFirstPhrase?.();
-  onFirstPhrase = undefined;
-  const lookUp = loadedPhrases.get();
-  if (!lookUp) return sentence;
+  const lookUp = translators[language.get()]?.lookUp;
+  if (!lookUp || !sentence.includes(' ')) return sentence;
   const command = `${commandIn(sentence)} `;
-  return lookUp(sentence.replaceAll(command, 'pvesm '), POSITION[tag]).replaceAll('pvesm ', command);
+  return lookUp(sentence.replaceAll(command, 'pvesm ')).replaceAll('pvesm ', command);
 }
 
 function translate({ code, values = {} }: Message, command: string): string | undefined {
-  const tag = language.get();
-  if (tag === 'en') return undefined;
   // Odd parts are the names of values.
-  const parts = texts[code]?.[POSITION[tag]].split(/\{(\w+)\}/).map((part, index) => {
+  const parts = translators[language.get()]?.texts[code]?.split(/\{(\w+)\}/).map((part, index) => {
     const value =
       index % 2 ? (values[part] as Message | string | undefined) : part.replaceAll('pvesm', command);
     if (typeof value === 'object') return translate(value, command);
