@@ -36,10 +36,13 @@ test('a group with a role of its own on a pool', async ({ page }) => {
 
   await press(link(page, 'Roles'));
   await press(button(page, 'Add role'));
-  await fill(page, { Name: 'Looker', 'Datastore.Allocate': true });
+  await fill(page, { Name: 'Looker', 'Manage storages and all volumes (Datastore.Allocate)': true });
   await checkThemes(page, 'add-role');
   await submit(page);
-  await act(page, 'Looker', 'Edit', { 'Datastore.Allocate': false, 'Datastore.Audit': true });
+  await act(page, 'Looker', 'Edit', {
+    'Manage storages and all volumes (Datastore.Allocate)': false,
+    'See storages (Datastore.Audit)': true,
+  });
   await checkThemes(page, 'roles');
 
   await press(link(page, 'Pools'));
@@ -140,7 +143,7 @@ test('a token works until its secret is replaced', async ({ page }) => {
   const first = await takeSecret(page);
   expect(await control('status_with', first)).toBe(200);
   await act(page, 'admin@pve!backup', 'Edit', { 'Needs permissions of its own': false, Comment: '' });
-  await see(rowWith(page, 'backup'), 'All of its user');
+  await see(rowWith(page, 'backup'), 'Same as its user');
   await checkThemes(page, 'tokens');
   await act(page, 'admin@pve!backup', 'Replace');
   expect(await control('status_with', await takeSecret(page))).toBe(200);
@@ -157,6 +160,7 @@ test('a realm is added and synced', async ({ page }) => {
   await submit(page, { Port: await control<string>('directory_port'), Encryption: 'Not encrypted' });
   await act(page, 'corp', 'Sync');
   await see(dialog(page), 'u1@corp');
+  await see(page, /Last: Preview realm sync/);
   await checkThemes(page, 'sync');
   await close(page);
   expect(await control('pvesm', 'user', 'list')).not.toContain('u1@corp');
@@ -203,7 +207,7 @@ test('a notification target is tested', async ({ page }) => {
     URL: await control<string>('webhook'),
     'Authorization header': 'Bearer hush',
   });
-  await act(page, 'chat', 'Edit', { Gets: 'Only errors' });
+  await act(page, 'chat', 'Edit', { Receives: 'Only errors' });
   await act(page, 'chat', 'Test');
   await see(dialog(page), 'chat has accepted the message from n1');
   expect(await control('received')).toEqual(['Bearer hush']);
@@ -223,11 +227,29 @@ test('a notification target is tested', async ({ page }) => {
   await send(page);
   await see(dialog(page).getByRole('alert'), /connect/i);
   await close(page);
+  await see(rowWith(page, 'ops@example.test'), 'The last message from n1 failed');
+  await link(page, /^Storage.*Needs attention/).waitFor();
   await add(page, 'Alarm settings', { 'A storage is full from (%)': '90' });
   await see(page, 'full from 90 %');
   await checkThemes(page, 'notifications');
   await act(page, 'mail', 'Remove');
   expect(await get('/cluster/monitor/targets')).toMatchObject([{ name: 'chat', severity: 'error' }]);
+});
+
+test('nobody locks themselves out', async ({ page }) => {
+  const refused = () =>
+    dialog(page).locator('[type=submit][aria-description^="You would lock yourself out"]').waitFor();
+  await page.goto('/access/realms');
+  await open(page, 'pve', 'Edit');
+  await fill(page, { 'Second factor': 'Required' });
+  await refused();
+  await close(page);
+  await press(link(page, 'Permissions'));
+  await press(button(page, 'Actions for / admin@pve Administrator'));
+  await page.getByRole('menuitem', { name: /^Remove.*lock yourself out/, disabled: true }).press('Escape');
+  await press(button(page, 'Add permission'));
+  await fill(page, { Path: '/', User: 'admin@pve', Role: 'NoAccess' });
+  await refused();
 });
 
 test('a certificate of our own', async ({ page }) => {

@@ -100,6 +100,15 @@ class Messages(DaemonTest):
         if missing:
             self.fail("add these to web/src/i18n/phrases:\n" + "\n".join(missing))
 
+    def test_each_type_of_task_has_a_name(self):
+        names = set(re.findall(r"^  '?([\w-]+)'?: \[", (TOP / "web/src/views/tasks/names.ts").read_text("utf-8"), re.M))
+        code = "".join(source for path, source in sources().items() if "/example/" not in path)
+        forms = (r'\{ (?:\.name = )?"([\w-]+)",[^{};]*(?:\.has_task = |STORAGED_ACTION_TASK)',
+                 r'\[VOLUME_\w+\] = \{ "\w+", "(\w+)"', r'"(auth-realm[\w-]+)"')
+        types = {name for form in forms for name in re.findall(form, code)}
+        self.assertGreater(len(types), 30)
+        self.assertEqual(types - names, set(), "add these to web/src/views/tasks/names.ts")
+
     def test_refusals(self):
         for path in "/storage/gone", "/nodes/n1/storage/gone/status", "/nodes/n1/storage?storage=gone":
             self.assertEqual(self.d.request("GET", path).json["msg"], {"code": "STORAGE_NOT_FOUND", "values": {"storage": "gone"}})

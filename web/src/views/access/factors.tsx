@@ -16,6 +16,7 @@ import {
 } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import { Enrol } from './enrol';
+import { useOwnLogin } from './lockout';
 import { useOwnPassword } from './queries';
 import { t } from './texts';
 
@@ -24,14 +25,15 @@ type Factor = Schema<'SecondFactor'> & { userid: string };
 const kindOf = ({ type }: Factor) => (type === 'totp' || type === 'recovery' ? t(type) : type);
 const nameOf = (factor: Factor) => factor.description || kindOf(factor);
 
-function actionsOf(factor: Factor, password: Field[], obstacle?: string) {
+function actionsOf(factor: Factor, password: Field[], isNeeded: boolean, obstacle?: string) {
   const route = path`/access/tfa/${factor.userid}/${factor.id}`;
   const edit = editAction(obstacle, nameOf(factor), {
     fields: [{ name: 'description', label: t('device') }, enabledField('enable'), ...password],
     current: factor,
+    check: ({ enable }) => (isNeeded && enable === '0' ? t('ownAccount') : undefined),
     run: (params) => request('PUT', route, params),
   });
-  const remove = removeAction(obstacle, nameOf(factor), {
+  const remove = removeAction(isNeeded ? t('ownAccount') : obstacle, nameOf(factor), {
     intro: t('removeFactor', { userid: factor.userid }),
     fields: password,
     // In the address, the password would end up in the log of a proxy.
@@ -45,6 +47,7 @@ export function Factors({ isOwn }: { isOwn?: boolean }) {
   const { data, error } = useApi<Answer<'/access/tfa'>>('/access/tfa');
   const obstacle = useObstacle()({});
   const password = useOwnPassword('password');
+  const own = useOwnLogin();
   const factors = data
     ?.filter(({ userid }) => !isOwn || userid === self)
     .flatMap(({ userid, entries }) => entries.map((entry) => ({ ...entry, userid })));
@@ -80,13 +83,13 @@ export function Factors({ isOwn }: { isOwn?: boolean }) {
           title: t('factor'),
           cell: (factor) => <Named name={nameOf(factor)} what={factor.description && kindOf(factor)} />,
         },
-        { title: t('user'), cell: ({ userid }) => userid },
+        ...(isOwn ? [] : [{ title: t('user'), cell: ({ userid }: Factor) => userid }]),
         { title: word('state'), cell: ({ enable }) => <Enabled is={!!enable} /> },
         { title: t('added'), wideOnly: true, cell: ({ created }) => <time>{dateTime(created)}</time> },
       ]}
       buttons={isOwn ? buttons : []}
       isMinor
-      actions={(factor) => actionsOf(factor, password, obstacle)}
+      actions={(factor) => actionsOf(factor, password, own.needs(factor), obstacle)}
     />
   );
 }

@@ -10,11 +10,14 @@ import {
   spaced,
 } from '../../parts/manage';
 import { Named } from '../../parts/state';
+import { useLockout } from './lockout';
 import { useGroups } from './queries';
 import { t } from './texts';
 
 export function Groups() {
   const obstacle = useObstacle()({ privilege: 'Group.Allocate', path: '/access/groups' });
+  const lockout = useLockout();
+  const whyStays = (id: string) => lockout(({ groups }) => ({ groups: groups.filter((one) => one !== id) }));
   const fields = [nameField('groupid'), commentField()];
   return (
     <ItemList
@@ -42,7 +45,7 @@ export function Groups() {
           command: ['group', 'set'],
           run: (params) => request('PUT', path`/access/groups/${group.groupid}`, params),
         }),
-        removeAction(obstacle, group.groupid, {
+        removeAction(obstacle ?? whyStays(group.groupid), group.groupid, {
           intro: t('removeGroup'),
           command: ['group', 'remove', group.groupid],
           run: () => request('DELETE', path`/access/groups/${group.groupid}`),

@@ -4,11 +4,14 @@ import { word } from '../../i18n/words';
 import { choices, type Field, formAction, ItemList, oneOf, removeAction } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import { useStorages } from '../storages/use-storages';
+import { useLockout } from './lockout';
 import { useGroups, useObstacleAnywhere, usePools, useRoles, useUsers } from './queries';
 import { roleHelp, t } from './texts';
 import { tokensOf } from './tokens';
 
 type Grant = Schema<'AclRow'>;
+
+const keyOf = ({ path, ugid, roleid }: Grant) => `${path} ${ugid} ${roleid}`;
 
 const usePaths = () => [
   '/',
@@ -78,9 +81,16 @@ export function Permissions() {
     'VM.Allocate',
     'Pool.Allocate',
   );
+  const lockout = useLockout();
+  const whyStays = (grant: Grant) =>
+    lockout(({ grants }) => ({ grants: grants.filter((one) => keyOf(one) !== keyOf(grant)) }));
   const add = formAction(obstacle, {
     title: t('addPermission'),
     fields: useFields(),
+    check: ({ path, type, roles, ...holders }) =>
+      lockout(({ grants }) => ({
+        grants: [...grants, { path, type, roleid: roles, ugid: holders[`${type}s`] } as Grant],
+      })),
     command: ['acl', 'add'],
     run: (params) => request('PUT', '/access/acl', params),
   });
@@ -89,7 +99,7 @@ export function Permissions() {
       title={t('permissions')}
       help={t('permissionsHelp')}
       query={useApi<Grant[]>('/access/acl')}
-      rowKey={({ path, ugid, roleid }) => `${path} ${ugid} ${roleid}`}
+      rowKey={keyOf}
       columns={[
         { title: t('path'), cell: ({ path }) => <Named name={path} /> },
         {
@@ -114,8 +124,8 @@ export function Permissions() {
         { title: t('propagate'), wideOnly: true, cell: ({ propagate }) => word(propagate ? 'yes' : 'no') },
       ]}
       buttons={[add]}
-      actions={({ path, type, ugid, roleid }) => [
-        removeAction(obstacle, roleid, {
+      actions={({ path, type, ugid, roleid, propagate }) => [
+        removeAction(obstacle ?? whyStays({ path, type, ugid, roleid, propagate }), roleid, {
           intro: t('removePermission', { ugid, roleid, path }),
           command: ['acl', 'remove', path, `--${type}s`, ugid, '--roles', roleid],
           run: () => request('PUT', '/access/acl', { path, [`${type}s`]: ugid, roles: roleid, delete: true }),

@@ -17,6 +17,7 @@ import {
 } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import { TaskLog } from '../tasks/task-log';
+import { useOwnLogin } from './lockout';
 import { useRealms } from './queries';
 import { realmText as r, t } from './texts';
 
@@ -134,6 +135,7 @@ const syncForm = (realm: string, options: Options | undefined): FormSpec => ({
 
 export function Realms() {
   const query = useRealms();
+  const own = useOwnLogin();
   const obstacleOf = useObstacle();
   const obstacle = obstacleOf({ privilege: 'Realm.Allocate', path: '/access/realm' });
   const realms = obstacle ? [] : (query.data ?? []);
@@ -158,15 +160,21 @@ export function Realms() {
           ...options,
         },
         deletes: true,
+        check: ({ tfa }) =>
+          tfa && !row.tfa && realm === own.realm && !own.hasApp ? t('factorFirst') : undefined,
         command: ['realm', 'set'],
         run: (params) => request('PUT', path`/access/domains/${realm}`, params),
       }),
       ...(isDirectory(row) ? [sync] : []),
-      removeAction(['pam', 'pve'].includes(realm) ? t('builtIn') : obstacle, realm, {
-        intro: r('remove'),
-        command: ['realm', 'remove', realm],
-        run: () => request('DELETE', path`/access/domains/${realm}`),
-      }),
+      removeAction(
+        ['pam', 'pve'].includes(realm) ? t('builtIn') : realm === own.realm ? t('ownAccount') : obstacle,
+        realm,
+        {
+          intro: r('remove'),
+          command: ['realm', 'remove', realm],
+          run: () => request('DELETE', path`/access/domains/${realm}`),
+        },
+      ),
     ];
   }
   return (

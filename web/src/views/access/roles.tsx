@@ -1,26 +1,22 @@
 import { path, request, useObstacle } from '../../api';
-import {
-  editAction,
-  type Field,
-  formAction,
-  ItemList,
-  named,
-  nameField,
-  removeAction,
-  spaced,
-} from '../../parts/manage';
+import { editAction, type Field, formAction, ItemList, nameField, removeAction } from '../../parts/manage';
 import { Named } from '../../parts/state';
 import { splitList } from '../storages/names';
+import { useLockout } from './lockout';
+import { privilegeOptions, tellPrivileges } from './privileges';
 import { useRoles } from './queries';
 import { t } from './texts';
 
 export function Roles() {
   const query = useRoles();
   const obstacle = useObstacle()({ privilege: 'Sys.Modify', path: '/access' });
+  const lockout = useLockout();
+  const whyNot = (roleid: string, privs?: string) =>
+    lockout(({ roles }) => ({ roles: { ...roles, [roleid]: privs } }));
   const all = query.data?.find(({ roleid }) => roleid === 'Administrator')?.privs;
   const fields: Field[] = [
     nameField('roleid'),
-    { name: 'privs', label: t('privileges'), kind: 'many', options: named(splitList(all)) },
+    { name: 'privs', label: t('privileges'), kind: 'many', options: privilegeOptions(splitList(all)) },
   ];
   return (
     <ItemList
@@ -37,7 +33,12 @@ export function Roles() {
         },
         {
           title: t('privileges'),
-          cell: ({ privs }) => (privs === all ? t('allPrivileges') : <small>{spaced(privs)}</small>),
+          cell: ({ privs }) =>
+            privs === all ? (
+              t('allPrivileges')
+            ) : (
+              <span title={privs}>{tellPrivileges(splitList(privs))}</span>
+            ),
         },
       ]}
       buttons={[
@@ -52,10 +53,11 @@ export function Roles() {
         editAction(role.special ? t('builtIn') : obstacle, role.roleid, {
           fields,
           current: role,
+          check: ({ privs }) => whyNot(role.roleid, privs),
           command: ['role', 'set'],
           run: (params) => request('PUT', path`/access/roles/${role.roleid}`, params),
         }),
-        removeAction(role.special ? t('builtIn') : obstacle, role.roleid, {
+        removeAction(role.special ? t('builtIn') : (obstacle ?? whyNot(role.roleid)), role.roleid, {
           intro: t('removeRole'),
           command: ['role', 'remove', role.roleid],
           run: () => request('DELETE', path`/access/roles/${role.roleid}`),

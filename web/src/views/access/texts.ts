@@ -16,6 +16,18 @@ export const t = catalogue({
     '密码、第二因素、令牌和授权也将移除，现有会话将结束。',
     'Пароль, другі фактори, токени й дозволи теж буде вилучено. Відкриті сеанси завершаться.',
   ],
+  foreignPrivileges: [
+    '{n} for Proxmox VE only',
+    '{n} nur für Proxmox VE',
+    '{n} 项仅用于 Proxmox VE',
+    '{n} лише для Proxmox VE',
+  ],
+  factorFirst: [
+    'You would lock yourself out: add an authenticator app under My account first',
+    'Sie würden sich selbst aussperren: zuerst im eigenen Konto eine Authenticator-App hinzufügen',
+    '这会使您自己无法登录：请先在“我的账户”中添加验证器应用',
+    'Ви втратили б власний доступ: спершу додайте застосунок автентифікації у своєму обліковому записі',
+  ],
   ownAccount: [
     'You would lock yourself out',
     'Sie würden sich selbst aussperren',
@@ -32,10 +44,10 @@ export const t = catalogue({
   realm: ['Realm', 'Realm', '认证域', 'Область'],
   realms: ['Realms', 'Realms', '认证域', 'Області'],
   realmHelp: [
-    'With pve, the cluster keeps the password. With pam, the user needs a Linux account.',
-    'Bei pve speichert der Cluster das Passwort. Bei pam braucht der Benutzer ein Linux-Konto.',
-    '选择 pve 时由集群保存密码；选择 pam 时用户需要 Linux 账户。',
-    'Для pve пароль зберігає кластер. Для pam потрібен обліковий запис Linux.',
+    'It checks the password.',
+    'Er prüft das Passwort.',
+    '由它校验密码。',
+    'Вона перевіряє пароль.',
   ],
   both: ['Users and groups', 'Benutzer und Gruppen', '用户和组', 'Користувачі та групи'],
 
@@ -192,7 +204,7 @@ export const t = catalogue({
     'Інакше він може все, що і його користувач.',
   ],
   itsOwn: ['Its own', 'Eigene', '单独授权', 'Власні'],
-  itsUsers: ['All of its user', 'Alle des Benutzers', '与用户相同', 'Усі дозволи користувача'],
+  itsUsers: ['Same as its user', 'Alle des Benutzers', '与用户相同', 'Усі дозволи користувача'],
   secretHelp: [
     'Programs send this as the Authorization header. Copy it now: it is not shown again.',
     'Programme senden dies als Authorization-Header. Kopieren Sie es jetzt: Es wird nicht noch einmal angezeigt.',
@@ -422,4 +434,64 @@ export const realmText = catalogue({
     'Перегляд: нічого не змінено',
   ],
   synced: ['Synced', 'Abgeglichen', '已同步', 'Синхронізовано'],
+});
+
+/** Those that storaged checks. The others matter only to Proxmox VE. */
+export const privilegeText = catalogue({
+  'Datastore.Allocate': [
+    'Manage storages and all volumes',
+    'Speicher und alle Volumes verwalten',
+    '管理存储及所有卷',
+    'Керувати сховищами й усіма томами',
+  ],
+  'Datastore.AllocateSpace': ['Create volumes', 'Volumes erstellen', '创建卷', 'Створювати томи'],
+  'Datastore.AllocateTemplate': [
+    'Upload ISO images and templates',
+    'ISO-Abbilder und Vorlagen hochladen',
+    '上传 ISO 镜像和模板',
+    'Завантажувати ISO-образи й шаблони',
+  ],
+  'Datastore.Audit': ['See storages', 'Speicher sehen', '查看存储', 'Бачити сховища'],
+  'Group.Allocate': ['Manage groups', 'Gruppen verwalten', '管理组', 'Керувати групами'],
+  'Permissions.Modify': ['Change permissions', 'Berechtigungen ändern', '更改权限', 'Змінювати дозволи'],
+  'Pool.Allocate': ['Manage pools', 'Pools verwalten', '管理资源池', 'Керувати пулами'],
+  'Pool.Audit': ['See pools', 'Pools sehen', '查看资源池', 'Бачити пули'],
+  'Realm.Allocate': ['Manage realms', 'Realms verwalten', '管理认证域', 'Керувати областями'],
+  'Realm.AllocateUser': [
+    'Add users to a realm',
+    'Benutzer in einem Realm anlegen',
+    '向认证域添加用户',
+    'Додавати користувачів до області',
+  ],
+  'Sys.AccessNetwork': ['Download from a URL', 'Von einer URL laden', '从 URL 下载', 'Завантажувати за URL'],
+  'Sys.Audit': [
+    'See nodes and cluster',
+    'Knoten und Cluster sehen',
+    '查看节点和集群',
+    'Бачити вузли й кластер',
+  ],
+  'Sys.Console': [
+    'Manage high availability',
+    'Hochverfügbarkeit verwalten',
+    '管理高可用',
+    'Керувати високою доступністю',
+  ],
+  'Sys.Modify': [
+    'Change nodes and cluster',
+    'Knoten und Cluster ändern',
+    '更改节点和集群',
+    'Змінювати вузли й кластер',
+  ],
+  'User.Modify': ['Manage users', 'Benutzer verwalten', '管理用户', 'Керувати користувачами'],
+  'VM.Allocate': ['Delegate guests', 'Rechte an Gästen vergeben', '委派客户机', 'Делегувати машини'],
+  'VM.Audit': ['See guests', 'Gäste sehen', '查看客户机', 'Бачити машини'],
+  'VM.Backup': ['Manage backups', 'Backups verwalten', '管理备份', 'Керувати резервними копіями'],
+  'VM.Config.Disk': [
+    'Change guests’ disks',
+    'Disks von Gästen ändern',
+    '更改客户机磁盘',
+    'Змінювати диски машин',
+  ],
+  'VM.Migrate': ['Migrate guests', 'Gäste migrieren', '迁移客户机', 'Мігрувати машини'],
+  'VM.Snapshot': ['Manage snapshots', 'Snapshots verwalten', '管理快照', 'Керувати знімками'],
 });

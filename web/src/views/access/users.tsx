@@ -19,10 +19,13 @@ import {
 } from '../../parts/manage';
 import { Fact } from '../../parts/section';
 import { Named, StateText } from '../../parts/state';
+import { splitList } from '../storages/names';
 import { expiryColumn, expiryField, hasExpired } from './expiry';
 import { checkRepeated, passwordFields, usePasswordAction } from './password';
+import { useLockout } from './lockout';
+import { tellPrivileges } from './privileges';
 import { useGroups, useObstacleAnywhere, type User, useRealms, useUsers } from './queries';
-import { t } from './texts';
+import { realmText, t } from './texts';
 
 const isLockedOut = (user: User) => !!user['totp-locked'] || (user['tfa-locked-until'] ?? 0) > now();
 
@@ -35,7 +38,7 @@ const Effective = ({ userid }: { userid: string }) => (
         <dl className="facts">
           {Object.entries(permissions).map(([where, own]) => (
             <Fact key={where} term={where}>
-              {Object.keys(own).join(', ') || word('none')}
+              {tellPrivileges(Object.keys(own)) || word('none')}
             </Fact>
           ))}
         </dl>
@@ -65,7 +68,10 @@ const useFields = (): Field[] => [
 ];
 
 function useAdd(obstacle?: string) {
-  const realms = named(useRealms().data?.map(({ realm }) => realm));
+  const realms = (useRealms().data ?? []).map(({ realm, type }) => ({
+    value: realm,
+    label: realmText.has(type) ? `${realmText(type)} (${realm})` : realm,
+  }));
   return formAction(obstacle, {
     title: t('addUser'),
     fields: [
@@ -94,6 +100,11 @@ function useActions(obstacle?: string) {
   const self = useUser();
   const fields = useFields();
   const changePassword = usePasswordAction();
+  const lockout = useLockout();
+  const checkOwn = ({ enable, expire, groups }: Record<string, string>) =>
+    enable === '0' || hasExpired({ expire: Number(expire) })
+      ? t('ownAccount')
+      : lockout(() => ({ groups: splitList(groups) }));
   return (user: User) => {
     const { userid } = user;
     const unlock = formAction(obstacle, {
@@ -106,7 +117,7 @@ function useActions(obstacle?: string) {
       editAction(obstacle, userid, {
         fields,
         current: user,
-        check: ({ enable }) => (userid === self && enable === '0' ? t('ownAccount') : undefined),
+        check: userid === self ? checkOwn : undefined,
         command: ['user', 'set', userid],
         run: (params) => request('PUT', path`/access/users/${userid}`, params),
       }),

@@ -1,7 +1,7 @@
 import { path, request, useApi, useCluster, useObstacle } from '../../api';
-import type { Schema } from '../../api/types';
+import type { Problem, Schema } from '../../api/types';
 import { t as frameText } from '../../frame/texts';
-import { duration } from '../../i18n/format';
+import { duration, list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { Head } from '../../parts/head';
@@ -40,6 +40,13 @@ function Targets() {
   const online = useCluster()
     .nodes.filter(({ online }) => online)
     .map(({ name }) => name);
+  const { data: problems = [] } = useApi<Problem[]>('/cluster/problems');
+  function failureOf(name: string) {
+    const nodes = problems.flatMap(({ code, object, node }) =>
+      code === 'TARGET_FAILED' && object === name ? (node ?? []) : [],
+    );
+    return nodes.length > 0 ? t('undelivered', { nodes: list(nodes) }) : undefined;
+  }
   return (
     <ItemList
       title={t('targets')}
@@ -50,7 +57,9 @@ function Targets() {
         { title: word('name'), cell: ({ name, comment }) => <Named name={name} what={comment} /> },
         {
           title: word('state'),
-          cell: ({ disable, error }) => <Enabled is={!disable} error={reasonText(error)} />,
+          cell: ({ name, disable, error }) => (
+            <Enabled is={!disable} error={reasonText(error) ?? failureOf(name)} />
+          ),
         },
         {
           title: t('destination'),

@@ -60,7 +60,7 @@ test('time left is not guessed while a copy is verified', () => {
 });
 
 test("a plugin's own task keeps its name and leads to its storage", () => {
-  const flatten = task({ type: 'flatten', object: { type: 'volume', id: 'kube:vm-1-disk-0' } });
-  expect(titleOf(flatten)).toBe('flatten: kube:vm-1-disk-0');
-  expect(originOf(flatten)).toBe('/storage/kube');
+  const scrub = task({ type: 'scrub', object: { type: 'volume', id: 'kube:vm-1-disk-0' } });
+  expect(titleOf(scrub)).toBe('scrub: kube:vm-1-disk-0');
+  expect(originOf(scrub)).toBe('/storage/kube');
 });
