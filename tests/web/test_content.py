@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from browser import needs_browser
 from harness import DaemonTest, MiB, main, needs_program, needs_root, run
 from logins import read
-from qemuguest import QemuGuest, write_conf
+from qemuguest import QemuGuest, small_storage, write_conf
 from slowlink import SlowLink
 from webscene import DISKS, WEB_ARGS, Scene, fill
 
@@ -55,6 +55,14 @@ class Stage(Scene, DaemonTest):
 
     def do_is_stored(self, path, name):
         return filecmp.cmp(path, f"{DISKS}/fast/template/iso/{name}", shallow=False)
+
+    def do_pause_guest(self):
+        self.d.pvesm("guest", "policy", "--auto", "0")
+        fill_up = small_storage(self, self.d, "small")
+        path = self.d.path(self.d.alloc("small", 130))
+        filler = fill_up()
+        QemuGuest(self, self.d, 130, [path]).wait_state("io-error")
+        os.unlink(filler)
 
     def do_restart(self):
         self.d.kill()

@@ -3,6 +3,8 @@ import type { Page } from 'playwright-core';
 import type { StorageType, Volume } from '../src/api/types';
 import { reasonTexts } from '../src/i18n/reason-texts';
 import { labels } from '../src/views/add/texts';
+import { codedPhrases } from '../tools/translations';
+import { act } from './forms';
 import { checkThemes, checkView, control, expect, logIn, test } from './harness';
 import { choose, press, type } from './keyboard';
 import { button, field, focused, gone, link, problems, row, see } from './locate';
@@ -24,8 +26,10 @@ test('the first login takes one command', async ({ visitor: page }) => {
 });
 
 test('each reason is translated, and each property has a label', async () => {
+  const built = new Set(codedPhrases().map(([english]) => english));
   const values = (text = '') => new Set(text.match(/\{\w+\}/g));
   for (const { code, text } of await control<{ code: string; text: string }[]>('api', 'GET', '/messages')) {
+    expect.soft(built.has(text), code).toBe(true);
     expect
       .soft(
         reasonTexts[code]
@@ -181,6 +185,55 @@ test('a guest keeps its snapshots and owns its disks', async ({ page }) => {
   await type(field(dialog, 'Guest ID'), '117');
   await see(dialog, 'It is scsi0 of 121');
   expect(await button(dialog, 'Rename').isDisabled()).toBe(true);
+});
+
+test("a guest's disk grows in its configuration, too, and becomes no template", async ({ page }) => {
+  const name = 'vm-122-disk-0.raw';
+  await control('pvesm', 'alloc', 'fast', '122', name, '16M');
+  await control('write_conf', 122, `scsi0: fast:122/${name},size=16M\n`);
+  await page.goto('/storage/fast');
+  await see(row(page, name), 'scsi0, stopped');
+  await choose(menu(page, name), 'Resize');
+  await type(page.getByRole('dialog').getByRole('textbox'), '1\n');
+  await gone(page.getByRole('dialog'));
+  expect(await control('conf', 122)).toContain('size=1040M');
+  await press(menu(page, name));
+  await page.getByRole('menuitem', { name: /^Convert to template.*scsi0 of 122/, disabled: true }).waitFor();
+});
+
+test('a click in a menu counts, though its row moves', async ({ page }) => {
+  await control('pvesm', 'alloc', 'fast', '100', 'vm-100-above.raw', '1M');
+  await page.goto('/storage/fast');
+  await see(row(page, 'vm-122-disk-0.raw'), 'scsi0, stopped');
+  await menu(page, 'vm-122-disk-0.raw').click();
+  await page.getByRole('menuitem', { name: 'Resize' }).hover();
+  await page.mouse.down();
+  await control('pvesm', 'free', 'fast:100/vm-100-above.raw');
+  await gone(row(page, 'vm-100-above.raw'));
+  await page.mouse.up();
+  await see(page.getByRole('dialog'), 'Resize: vm-122-disk-0.raw');
+});
+
+test('hidden volumes are not called missing', async ({ visitor: page }) => {
+  await control('pvesm', 'user', 'add', 'few@pve', '--role', 'PVEDatastoreUser', '--password', 'long enough');
+  await logIn(page, 'few@pve', 'long enough');
+  await page.goto('/storage/fast');
+  await see(page, 'Nothing here that you may see');
+});
+
+test('a guest that a disk error has paused leads the first page', async ({ page }) => {
+  await control('pause_guest');
+  await page.goto('/storage');
+  await see(problems(page), /Guest 130 .* paused by a disk error: automatic resuming is off/);
+  await see(page, 'Need attention 1');
+  await checkThemes(page, 'paused');
+  await press(link(page, 'small'));
+  await see(page, 'virtio0, paused on n1');
+  await press(link(problems(page), /Open Guests/));
+  await act(page, '130', 'Resume');
+  await page.goto('/storage');
+  await row(page, 'small').waitFor();
+  await gone(problems(page));
 });
 
 test('disabling a storage warns of its guests, and is a problem', async ({ page }) => {

@@ -17,6 +17,12 @@ export interface Need {
 export const usePermissions = () =>
   useApi<Permissions>('/access/permissions', {}, { staleTime: 60_000 }).data;
 
+/** True until the permissions are known. */
+export function useMay(privilege: string, path: string) {
+  const permissions = usePermissions();
+  return !permissions || hasPrivilege(permissions, privilege, path);
+}
+
 /** Returns a function that tells why an action is not possible now, or undefined if it is. */
 export function useObstacle() {
   const permissions = usePermissions();

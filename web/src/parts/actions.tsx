@@ -51,6 +51,7 @@ export function Menu({ toggle, children }: { toggle: Omit<MenuToggleProps, 'ref'
       isOpen={isOpen}
       onOpenChange={setOpen}
       onSelect={() => setOpen(false)}
+      onPointerDown={({ currentTarget: { style } }) => style.setProperty('--pressed-at', style.transform)}
       shouldFocusToggleOnSelect
       shouldFocusFirstItemOnOpen
       isScrollable

@@ -21,6 +21,8 @@ interface Props<T> extends RowOptions<T> {
 }
 
 const ROW_HEIGHT = 38;
+/** A row's menu is drawn outside of the table, but belongs to it. */
+const HAS_OPEN_MENU = ':has(.row-actions [aria-expanded=true])';
 
 /** `?sort=2` sorts by the second column, `?sort=-2` in reverse. */
 function ColumnHead<T>({ column, position }: { column: Column<T>; position: number }) {
@@ -121,9 +123,13 @@ export function DataTable<T>(props: Props<T>) {
       className={`data-table ${shown.length > LONG_LIST ? 'is-long' : ''}`}
       onPointerMove={hold}
       onFocus={hold}
-      onPointerLeave={({ currentTarget }) => currentTarget.matches(':focus-within') || release()}
+      onPointerLeave={({ currentTarget }) =>
+        currentTarget.matches(`:focus-within, ${HAS_OPEN_MENU}`) || release()
+      }
       onBlur={({ currentTarget, relatedTarget }) =>
-        currentTarget.matches(':hover') || currentTarget.contains(relatedTarget) || release()
+        currentTarget.matches(`:hover, ${HAS_OPEN_MENU}`) ||
+        currentTarget.contains(relatedTarget) ||
+        release()
       }
     >
       {isOutdated && (

@@ -1,5 +1,6 @@
 import { percent, size, sizeOf } from '../i18n/format';
 import { word } from '../i18n/words';
+import type { State } from './state';
 import { Ago } from './time';
 
 export const SPACE_LIMITS = [0.85, 0.95] as const;
@@ -19,13 +20,15 @@ interface Props {
   staleSince?: number;
   note?: string;
   limits?: readonly [warning: number, failed: number];
+  /** In place of the limits. */
+  state?: State;
 }
 
-export function Space({ used, total, avail, staleSince, note, limits = SPACE_LIMITS }: Props) {
+export function Space({ used, total, avail, staleSince, note, state, limits = SPACE_LIMITS }: Props) {
   const part = total > 0 ? used / total : 0;
-  const state = part >= limits[1] ? 'failed' : part >= limits[0] ? 'warning' : 'ok';
+  const byLimits = part >= limits[1] ? 'failed' : part >= limits[0] ? 'warning' : 'ok';
   return (
-    <span className={`space is-${staleSince ? 'old' : state}`}>
+    <span className={`space is-${staleSince ? 'old' : (state ?? byLimits)}`}>
       <span>
         {sizeOf(used, total)}
         <small>{staleSince ? <Ago time={staleSince} /> : `${note ?? ''} ${percent(part)}`}</small>

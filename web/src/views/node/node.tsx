@@ -1,4 +1,5 @@
 import { path, useApi, useChange, useCluster, useObstacle, type ClusterNode } from '../../api';
+import { useMay } from '../../api/obstacle';
 import { dateTime, duration } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
@@ -56,6 +57,7 @@ function Node({ node }: { node: ClusterNode }) {
     node: name,
     readOnly: true,
   });
+  const mayAudit = useMay('Sys.Audit', `/nodes/${name}`);
   const status = useApi<{ uptime: number }>(online ? path`/nodes/${name}/status` : undefined);
   const since = online ? status.data && status.dataUpdatedAt / 1000 - status.data.uptime : offlineSince;
   const check = useChange(() => doctor.refetch());
@@ -103,12 +105,12 @@ function Node({ node }: { node: ClusterNode }) {
         <Section title={clusterText('storages')}>
           <NodeStorages node={name} />
         </Section>
-        {online && (
+        {online && mayAudit && (
           <Section title={sanText('ports')}>
             <PortTable node={name} />
           </Section>
         )}
-        {online && (
+        {online && mayAudit && (
           <Section title={t('workers')}>
             <NodeWorkers node={name} />
           </Section>

@@ -25,7 +25,7 @@ const ibm = (more: Partial<StorageStatus>) =>
   ]);
 
 test("a lost path is one problem, with the LUN's alarm", () => {
-  const effect = problem('STORAGE_PATHS_LOST', { storage: 'ibm', lun: '36', node: 'n2' });
+  const effect = problem('STORAGE_PATHS_LOST', { check: 'storages', storage: 'ibm', lun: '36', node: 'n2' });
   const cause = problem('LUN_DEGRADED', { lun: '36', node: 'n2', alarm: 'path-lost' });
   expect(listTroubles(ibm({ problems: [effect] }), [effect, cause], [alarm('path-lost')])).toMatchObject([
     { storage: 'ibm', places: ['/san'], alarms: [{ id: 'path-lost' }] },
@@ -51,4 +51,11 @@ test('a late node is a problem only if its storages are silent, too', () => {
   expect([ibm({}), ibm({ node: 'n1' })].map((storages) => listTroubles(storages, late, []).length)).toEqual([
     0, 1,
   ]);
+});
+
+test("a problem that a storage's status lacks is listed before its alarm", () => {
+  const stuck = ['a', 'b'].map((alarm) =>
+    problem('THIN_DISK_STUCK', { check: 'thin disks', storage: 'ibm', object: 'ibm', alarm }),
+  );
+  expect(listTroubles(ibm({}), stuck, [])).toMatchObject([{ storage: 'ibm' }, { storage: 'ibm' }]);
 });

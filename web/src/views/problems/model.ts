@@ -1,6 +1,7 @@
 // The one list of problems. What several nodes report alike stands once, with the alarms that it has raised.
 import { path } from '../../api/client';
 import type { Alarm, Problem, StorageGuests } from '../../api/types';
+import { t as frameText } from '../../frame/texts';
 import { list, percent, size, sizeOf } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
@@ -28,7 +29,7 @@ type Reports = [Problem, ...Problem[]];
 
 /** This advice names a command for which the problem's link stands in. */
 const ADVICE_FOR_TERMINALS =
-  /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE|FENCE_AGAIN|ARM_HA)/;
+  /^DO_(SHOW_|START_NODE$|TAKE_OVER|REMOVE_CAUSE|CORRECT_STORAGE|UNFENCE|FENCE_AGAIN|ARM_HA|RESUME_GUEST)/;
 const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
 
 export const isProblem = ({ severity }: Problem) => severity === 'error' || severity === 'warning';
@@ -46,6 +47,8 @@ const seeWhy = (to: string) => ({ label: storagesText('seeWhy'), to });
 
 function actionOf({ code, storage, lun, member, node }: Problem): Trouble['action'] {
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
+  if (code === 'GUEST_PAUSED') return { label: t('open', { name: frameText('guests') }), to: '/guests' };
+  if (code === 'TARGET_FAILED') return seeWhy('/notifications');
   if (code.startsWith('HA_')) return seeWhy('/ha');
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };
   if (storage) return seeWhy(storageAddress(storage) + (code === 'STORAGE_FULL' ? '' : '/nodes'));
@@ -110,7 +113,7 @@ function tellSpace({ id, usage, isShared, rows }: Storage, advice?: string) {
 
 /** Its rows have its problems, also for users who may not read the whole list. */
 export function troublesOfStorage(storage: Storage): Trouble[] {
-  const { id, attention, troubled } = storage;
+  const { id, attention } = storage;
   const found = grouped(storage.problems, ({ code, member, lun, node }) => [
     id,
     FAILURES.includes(code) || code,
@@ -131,7 +134,6 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
   });
   if (!attention || found.some(({ state }) => state === attention)) return found;
   // Nodes that see different data, and nodes of the previous release, report no problem.
-  const told = (troubled.length === 0 && tellSpace(storage)) || tellCondition(storage);
   return [
     {
       key: id,
@@ -140,7 +142,7 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
       places: [],
       reports: [],
       action: seeWhy(`${storageAddress(id)}/nodes`),
-      ...told,
+      ...tellCondition(storage),
     },
     ...found,
   ];
@@ -184,10 +186,13 @@ const isMerelySlow = ({ summary_msg, member }: Problem, storages: Storage[]) =>
   summary_msg?.code === 'NODE_LATE' &&
   storages.some(({ rows }) => rows.some(({ node, node_reason }) => node === member && !node_reason));
 
+/** Other checks name a storage, too, but its status does not have their problems. */
+const isInRows = ({ storage, check }: Problem) => !!storage && check === 'storages';
+
 export function listTroubles(storages: Storage[], problems: Problem[], alarms: Alarm[]): Trouble[] {
   const ofStorages = storages.flatMap(troublesOfStorage);
   const others: Problem[] = [];
-  for (const problem of problems.filter((one) => !one.storage && !isMerelySlow(one, storages))) {
+  for (const problem of problems.filter((one) => !isInRows(one) && !isMerelySlow(one, storages))) {
     const effect =
       problem.lun &&
       ofStorages.find(({ reports }) =>
@@ -197,9 +202,11 @@ export function listTroubles(storages: Storage[], problems: Problem[], alarms: A
     else others.push(problem);
   }
   const all = [
-    ...grouped(others, ({ code, lun, node, object, member }) => [code, lun ? node : (member ?? object)]).map(
-      troubleOfCluster,
-    ),
+    ...grouped(others, ({ code, lun, node, object, member, storage, alarm }) => [
+      code,
+      lun ? node : (member ?? object),
+      storage && alarm,
+    ]).map(troubleOfCluster),
     ...ofStorages,
   ].map((trouble) => ({
     ...trouble,
@@ -215,7 +222,7 @@ const subjectsOf = ({ object, storage, lun, member }: Problem) => [object, stora
 
 /** The doctor repeats the live list, which is newer. Whatever can raise an alarm is left to that list. */
 function isRepeated({ alarm, code, object }: Problem, troubles: Trouble[]): boolean {
-  if (alarm || code === 'ALARM_OPEN') return true;
+  if (alarm || ['ALARM_OPEN', 'TARGET_FAILED'].includes(code)) return true;
   const isConsequence = ['NODE_UNREACHABLE', 'HEALTH_UNKNOWN', 'IDENTITY_DIFFERS'].includes(code);
   return troubles.some(({ key, state, storage, reports }) => {
     const isAbout = (report: Problem) => !object || [storage, ...subjectsOf(report)].includes(object);

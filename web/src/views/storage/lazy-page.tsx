@@ -6,24 +6,27 @@ import { Loading } from '../../parts/feedback';
 import { PageSection } from '../../pf';
 import { useStorages } from '../storages/use-storages';
 import { type Site, useSite, useVolumes } from './site';
+import { useSnapshotCounts, useSnapshotPages } from './snapshot-counts';
 
 const StoragePage = lazy(async () => ({ default: (await import('./storage')).StoragePage }));
 
-function AskForVolumes({ site }: { site: Site }) {
+function AskForVolumes({ site, tab }: { site: Site; tab?: string }) {
+  useSnapshotPages(site, tab === 'snapshots');
+  useSnapshotCounts(site, 0, tab === 'volumes');
   useVolumes(site);
   useApi(`${site.route}/uses`, {}, { enabled: site.isWorking });
   return null;
 }
 
 export function LazyStoragePage() {
-  const { id, node } = useParams<{ id: string; node?: string }>();
+  const { id, node, tab } = useParams<{ tab?: string; id: string; node?: string }>();
   const site = useSite(
     useStorages().storages?.find((storage) => storage.id === id),
     node,
   );
   return (
     <>
-      {site && <AskForVolumes site={site} />}
+      {site && <AskForVolumes site={site} tab={tab} />}
       <Suspense
         fallback={
           <PageSection>

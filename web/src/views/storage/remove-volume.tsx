@@ -8,7 +8,7 @@ import { useStorages } from '../storages/use-storages';
 import { Holders } from './holders';
 import { command, isDiskContent, type Site } from './site';
 import { t } from './texts';
-import { UseCell, type Uses, useUses, whyKept } from './uses';
+import { ifUnused, UseCell, type Uses, useUses, whyKept } from './uses';
 import type { DialogProps } from './volume-dialogs';
 
 /** The newest backup of a guest on the storages that answer. */
@@ -25,15 +25,8 @@ function LastBackup({ vmid }: { vmid: number }) {
   return listings.some(({ isPending }) => isPending) ? '…' : t('noBackup');
 }
 
-/** A node of release 0.2.0 knows neither the uses nor `if-unused`. */
-export const removeVolume = ({ route }: Site, { volid }: Volume, { error }: Uses) =>
-  finished(
-    request(
-      'DELETE',
-      route + path`/content/${volid}`,
-      error && [404, 501].includes(error.status) ? {} : { 'if-unused': true },
-    ),
-  );
+export const removeVolume = ({ route }: Site, { volid }: Volume, uses: Uses) =>
+  finished(request('DELETE', route + path`/content/${volid}`, ifUnused(uses)));
 
 export function RemoveVolume({ site, volume, onClose }: DialogProps) {
   const uses = useUses(site);

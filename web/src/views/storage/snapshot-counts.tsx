@@ -33,11 +33,10 @@ export function SnapshotCount({ site, volid, position }: { site: Site; volid: st
 /** The first page is short, so that it comes soon. The others are as long as the daemon allows. */
 const limitAt = (start: number) => (start === 0 ? PAGE : 500);
 
-/** What is found shows at once. Until all is read, `searched` tells how many volumes were looked at. */
-export function useVolumesWithSnapshots({ route, isWorking }: Site) {
-  const { data, error, hasNextPage, isFetching, fetchNextPage } = useInfiniteQuery({
+export const useSnapshotPages = ({ route, isWorking }: Site, isWanted = true) =>
+  useInfiniteQuery({
     queryKey: [`${route}/content`, 'with snapshots'],
-    enabled: isWorking,
+    enabled: isWanted && isWorking,
     initialPageParam: 0,
     queryFn: ({ pageParam: start, signal }) =>
       request<Volume[]>(
@@ -48,9 +47,15 @@ export function useVolumesWithSnapshots({ route, isWorking }: Site) {
       ),
     getNextPageParam: (page, _, start) => (page.length < limitAt(start) ? undefined : start + page.length),
   });
+
+/** What is found shows at once. Until all is read, `searched` tells how many volumes were looked at. */
+export function useVolumesWithSnapshots(site: Site) {
+  const { data, error, hasNextPage, isFetching, fetchNextPage } = useSnapshotPages(site);
+  // The rows in sight get their guests first.
+  const { isFetched } = useApi(`${site.route}/uses`, {}, { enabled: false });
   useEffect(() => {
-    if (hasNextPage && !isFetching && !error) void fetchNextPage();
-  }, [data, error, hasNextPage, isFetching, fetchNextPage]);
+    if (isFetched && hasNextPage && !isFetching && !error) void fetchNextPage();
+  }, [data, error, hasNextPage, isFetched, isFetching, fetchNextPage]);
   return useMemo(() => {
     const all = data?.pages.flat();
     const found = all?.filter((volume) => volume.snapshots);

@@ -6,7 +6,7 @@ import { Dialog } from '../../parts/dialog';
 import { TextField } from '../../parts/field';
 import { command } from './site';
 import { t } from './texts';
-import { type DialogProps, volumeTask } from './volume-dialogs';
+import { type DialogProps, useGuestsNode, volumeTask } from './volume-dialogs';
 
 type Props = DialogProps & { snapshot: Snapshot };
 
@@ -22,15 +22,18 @@ export function TakeSnapshot(props: DialogProps) {
   );
 }
 
-export const RollBack = ({ snapshot: { name, ctime }, ...props }: Props) => (
-  <Dialog
-    {...volumeTask(props, t('rollBackTo', { name }), 'POST', 'rollback', { snapname: name })}
-    danger
-    command={command(props.site, 'snapshot', 'rollback', props.volume.volid, name)}
-  >
-    <p>{t('rollBackWarning', { since: ctime ? dateTime(ctime) : name })}</p>
-  </Dialog>
-);
+export function RollBack({ snapshot: { name, ctime }, ...given }: Props) {
+  const { props, followSize } = useGuestsNode(given);
+  return (
+    <Dialog
+      {...volumeTask(props, t('rollBackTo', { name }), 'POST', 'rollback', { snapname: name, ...followSize })}
+      danger
+      command={command(props.site, 'snapshot', 'rollback', props.volume.volid, name)}
+    >
+      <p>{t('rollBackWarning', { since: ctime ? dateTime(ctime) : name })}</p>
+    </Dialog>
+  );
+}
 
 export const RemoveSnapshot = ({ snapshot: { name }, ...props }: Props) => (
   <Dialog

@@ -103,6 +103,18 @@ export const t = catalogue({
     'Жоден том не відповідає фільтру',
   ],
   noVolumes: ['No volumes yet', 'Noch keine Volumes', '尚无卷', 'Томів ще немає'],
+  noneVisible: [
+    'Nothing here that you may see',
+    'Hier ist nichts, was Sie sehen dürfen',
+    '这里没有您有权查看的内容',
+    'Тут немає нічого, що вам дозволено бачити',
+  ],
+  hiddenHint: [
+    'Disks and backups are listed only for the guests that you may manage.',
+    'Disks und Backups werden nur für Gäste aufgeführt, die Sie verwalten dürfen.',
+    '仅列出您有权管理的客户机的磁盘和备份。',
+    'Диски й резервні копії показано лише для машин, якими вам дозволено керувати.',
+  ],
   cannotList: [
     'The volumes cannot be listed now',
     'Die Volumes können gerade nicht aufgelistet werden',
@@ -274,6 +286,12 @@ export const t = catalogue({
   slotOf: ['{slot} of {guest}', '{slot} von {guest}', '{guest} 的 {slot}', '{slot} машини {guest}'],
   hiddenGuest: ['a guest', 'einem Gast', '某客户机', 'без доступу'],
   'guest-running': ['runs on {node}', 'läuft auf {node}', '运行于 {node}', 'працює на {node}'],
+  'guest-paused': [
+    'paused on {node}',
+    'angehalten auf {node}',
+    '已在 {node} 上暂停',
+    'призупинено на {node}',
+  ],
   'guest-stopped': ['stopped', 'gestoppt', '已停止', 'зупинено'],
   'guest-unknown': ['may run on {node}', 'läuft evtl. auf {node}', '可能运行于 {node}', 'можливо, на {node}'],
   stopFirst: [

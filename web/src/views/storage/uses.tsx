@@ -33,6 +33,10 @@ export function useUses({ route, isWorking }: Site) {
 
 export type Uses = ReturnType<typeof useUses>;
 
+/** A node of release 0.2.0 knows neither the uses nor `if-unused`. */
+export const ifUnused = ({ error }: Uses) =>
+  error && [404, 501].includes(error.status) ? {} : { 'if-unused': true };
+
 const guestOf = ({ guest, name }: VolumeUse) =>
   (name && name !== guest ? `${guest} ${name}` : guest) ?? t('hiddenGuest');
 const slotOf = ({ slot, section }: VolumeUse) => (section ? `${slot} (${section})` : slot);
@@ -94,6 +98,12 @@ export function UseCell({ volume, uses }: { volume: Volume; uses: Uses }) {
     );
   if (!use || use.role === 'unused')
     return isDiskContent(volume.content) && <span className="dim">{t('unused')}</span>;
+  if (use.current && use['io-error'])
+    return (
+      <StateText state="failed">
+        {use.slot}, {t('guest-paused', { node: use.node })}
+      </StateText>
+    );
   if (!use.current) return <span className="dim">{slotOf(use)}</span>;
   return (
     <StateText state={({ running: 'ok', stopped: 'pending', unknown: 'off' } as const)[use.state]}>

@@ -28,6 +28,8 @@ const DISK_ACTIONS = [
 /** What the daemon would refuse because of a guest: docs/guests.md. */
 export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, feature: string) {
   if (feature === 'clone' || (feature === 'snapshot' && type?.type === 'lvm')) return undefined;
+  // Nobody can write to a template, so the guest would not start again.
+  if (feature === 'template') return whyKept(volume, uses);
   if (feature !== 'snapshot' && feature !== 'resize') return whyOpen(volume, uses);
   return volume.format === 'raw' && type?.naming !== 'file' ? undefined : whyBusy(volume, uses);
 }

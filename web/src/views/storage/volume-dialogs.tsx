@@ -11,7 +11,7 @@ import { shortName } from '../storages/names';
 import { command, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
-import { tellUse, useUses, whyOwnerStays } from './uses';
+import { ifUnused, tellUse, useUses, whyOwnerStays } from './uses';
 
 export interface DialogProps {
   site: Site;
@@ -48,11 +48,12 @@ export const SizeField = (props: Omit<FieldProps, 'name'>) => (
   />
 );
 
-export function Resize(props: DialogProps) {
+export function Resize(given: DialogProps) {
+  const { props, followSize } = useGuestsNode(given);
   const [typed, setTyped] = useState('');
   const amount = sizeParam(typed);
   const growth = `+${amount ?? 'SIZE'}`;
-  const task = volumeTask(props, t('resize'), 'PUT', 'resize', { size: growth });
+  const task = volumeTask(props, t('resize'), 'PUT', 'resize', { size: growth, ...followSize });
   return (
     <Dialog
       {...task}
@@ -88,11 +89,12 @@ export function Clone({ snapshot, ...props }: DialogProps & { snapshot?: Snapsho
 }
 
 /** Only a guest's own node changes its configuration with the volume. */
-function useGuestsNode({ site, ...props }: DialogProps) {
+export function useGuestsNode({ site, ...props }: DialogProps) {
   const uses = useUses(site).of(props.volume) ?? [];
   const node = (site.storage.isShared && uses[0]?.node) || site.status.node;
   return {
     props: { ...props, site: { ...site, route: path`/nodes/${node}/storage/${site.storage.id}` } },
+    followSize: uses.length > 0 ? { 'update-guest': true } : {},
     note: uses.length > 0 && (
       <StateText state="warning" why={t('configFollows')}>
         {list(uses.map(tellUse))}
@@ -101,15 +103,14 @@ function useGuestsNode({ site, ...props }: DialogProps) {
   };
 }
 
-export function MakeTemplate(given: DialogProps) {
-  const { props, note } = useGuestsNode(given);
+export function MakeTemplate(props: DialogProps) {
+  const uses = useUses(props.site);
   return (
     <Dialog
-      {...volumeTask(props, t('template'), 'POST', 'template')}
+      {...volumeTask(props, t('template'), 'POST', 'template', ifUnused(uses))}
       danger
       command={command(props.site, 'template', props.volume.volid)}
     >
-      {note}
       <p>{t('templateWarning')}</p>
     </Dialog>
   );

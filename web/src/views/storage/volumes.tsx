@@ -1,6 +1,7 @@
 import LockIcon from '@patternfly/react-icons/dist/esm/icons/lock-icon';
 import { type DragEvent, type ReactNode, useMemo, useState } from 'react';
 import { navigate, usePathname, useSearch } from 'wouter/use-browser-location';
+import { useMay } from '../../api/obstacle';
 import type { Volume } from '../../api/types';
 import { compareNames, size } from '../../i18n/format';
 import { DataTable } from '../../parts/data-table';
@@ -78,6 +79,9 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
   const addressOf = (name?: string) => `${base}${name ? `/${encodeURIComponent(name)}` : ''}${search}`;
   const open = decodeURIComponent(usePathname().slice(base.length + 1));
   const { actionsOf, markOf, failure, dialog } = useVolumeActions(site, uses, data);
+  const seesAll =
+    useMay('Datastore.Allocate', `/storage/${site.storage.id}`) ||
+    !['volumes', 'backup', 'snippets'].includes(kind);
   const nameCell = (row: Row) => (
     <Named
       to={addressOf(volumeName(row))}
@@ -122,7 +126,15 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
         details={(volume) => <VolumeDetails site={site} volume={volume} />}
         openKey={open}
         onOpen={(name) => navigate(addressOf(name), { replace: true })}
-        empty={count ? <NoMatch title={t('noMatch')} /> : empty}
+        empty={
+          count ? (
+            <NoMatch title={t('noMatch')} />
+          ) : seesAll ? (
+            empty
+          ) : (
+            <Empty title={t('noneVisible')}>{t('hiddenHint')}</Empty>
+          )
+        }
       />
       {dialog}
     </>

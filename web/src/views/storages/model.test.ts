@@ -14,10 +14,26 @@ const row = (storage: string, node: string, more: Partial<StorageStatus> = {}): 
   ...more,
 });
 
+const full = { check: 'storages', code: 'STORAGE_FULL', severity: 'warning', summary: '' } as const;
+
+test('the node decides when a storage is full', () => {
+  expect(
+    groupStorages([row('a', 'n1', { used: 60, problems: [full] }), row('b', 'n1', { used: 90 })]),
+  ).toMatchObject([
+    { attention: 'warning', usage: { state: 'warning' } },
+    { attention: undefined, usage: { state: 'ok' } },
+  ]);
+});
+
+test('a reason is shown without its codes', () => {
+  const [storage] = groupStorages([row('a', 'n1', { reason: 'READ_ONLY: one; NO_INODES: two; NFS: three' })]);
+  expect(storage?.condition.why).toBe('one; two; NFS: three');
+});
+
 test('problems come first, even if only one node has them', () => {
   const rows = [
     row('a', 'n1'),
-    row('b', 'n1', { used: 85 }),
+    row('b', 'n1', { problems: [full] }),
     row('c', 'n1'),
     row('c', 'n2', { identity: 'differs' }),
   ];

@@ -2,7 +2,6 @@
 import type { Definition, Problem, StorageStatus } from '../../api/types';
 import { compareNames } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
-import { SPACE_LIMITS } from '../../parts/space';
 import type { State } from '../../parts/state';
 import { splitList } from './names';
 import { contents, states, types } from './texts';
@@ -20,6 +19,8 @@ export interface Usage {
   total: number;
   avail?: number;
   staleSince?: number;
+  /** Only the node knows its limits: they are configured, and lower with thin disks. */
+  state?: State;
 }
 
 export interface Storage {
@@ -53,6 +54,9 @@ const STATES: Record<StorageStatus['state'], State> = {
 };
 const WORST_FIRST: State[] = ['failed', 'warning', 'ok', 'pending', 'off'];
 
+/** A plugin's reason is a list of "CODE: sentence". */
+const withoutCodes = (reason?: string) => reason?.replace(/(^|; )[A-Z][A-Z_]{4,}: /g, '$1');
+
 export function stateOf(row: Omit<StorageStatus, 'node'>): Condition {
   if (row.node_reason) {
     return {
@@ -70,7 +74,7 @@ export function stateOf(row: Omit<StorageStatus, 'node'>): Condition {
     };
   }
   if (row.reason_msg?.code === 'SERVED_BY_PVE') return { state: 'off', label: states('foreign') };
-  const details = { why: reasonText(row.reason, row.reason_msg), since: row.since };
+  const details = { why: reasonText(withoutCodes(row.reason), row.reason_msg), since: row.since };
   if (row.state === 'inactive' && row.reason)
     return { state: 'failed', label: states('unavailable'), ...details };
   return { state: STATES[row.state], label: states(row.state), ...details };
@@ -84,8 +88,11 @@ export function usageOf({
   last,
   node_reason,
   node_since,
+  problems,
 }: StorageStatus): Usage | undefined {
-  if (total) return { node, used, total, avail, staleSince: node_reason ? node_since : undefined };
+  const full = problems?.find(({ code }) => code === 'STORAGE_FULL');
+  const state = !full ? 'ok' : full.severity === 'error' ? 'failed' : 'warning';
+  if (total) return { node, used, total, avail, state, staleSince: node_reason ? node_since : undefined };
   return last && { node, used: last.used, total: last.total, staleSince: last.time };
 }
 
@@ -122,11 +129,9 @@ function problemsOf(rows: StorageStatus[]): Problem[] {
     .sort((a, b) => rank(a) - rank(b));
 }
 
-/** Nodes of the previous release list no problems, so the usage counts, too. */
-function attentionOf({ state }: Condition, [worst]: Problem[], usage?: Usage): Storage['attention'] {
-  const part = usage && !usage.staleSince ? usage.used / usage.total : 0;
-  if (state === 'failed' || worst?.severity === 'error' || part >= SPACE_LIMITS[1]) return 'failed';
-  return state === 'warning' || worst || part >= SPACE_LIMITS[0] ? 'warning' : undefined;
+function attentionOf({ state }: Condition, [worst]: Problem[]): Storage['attention'] {
+  if (state === 'failed' || worst?.severity === 'error') return 'failed';
+  return state === 'warning' || worst ? 'warning' : undefined;
 }
 
 function summarize(first: StorageStatus, rows: StorageStatus[], definition?: Definition): Storage {
@@ -151,7 +156,7 @@ function summarize(first: StorageStatus, rows: StorageStatus[], definition?: Def
     condition,
     usage,
     problems,
-    attention: attentionOf(condition, problems, usage),
+    attention: attentionOf(condition, problems),
   };
 }
 

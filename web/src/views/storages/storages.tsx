@@ -29,8 +29,11 @@ const FILTERS = [
 ] as const;
 
 /** The reason for a failure is too long for the cell, and stands above the table. */
-const stateCell = ({ condition: { state, label, why, since } }: Storage) => (
-  <StateText state={state} why={since && state !== 'warning' ? <Since time={since} /> : why}>
+const stateCell = ({ condition: { state, label, why, since } }: Storage, isTroubled: boolean) => (
+  <StateText
+    state={state === 'ok' && isTroubled ? 'warning' : state}
+    why={since && state !== 'warning' ? <Since time={since} /> : why}
+  >
     {label}
   </StateText>
 );
@@ -53,7 +56,7 @@ const nodesCell = ({ rows, working }: Storage) => (
   </Marks>
 );
 
-const columns = (): Column<Storage>[] => [
+const columns = (troubled: Set<string | undefined>): Column<Storage>[] => [
   {
     title: word('storage'),
     width: 25,
@@ -63,7 +66,7 @@ const columns = (): Column<Storage>[] => [
   {
     title: word('state'),
     width: 19,
-    cell: stateCell,
+    cell: (storage) => stateCell(storage, troubled.has(storage.id)),
   },
   {
     title: word('space'),
@@ -129,7 +132,7 @@ export function Storages() {
           label={t('storages')}
           rows={shown}
           rowKey={({ id }) => id}
-          columns={columns()}
+          columns={columns(troubled)}
           actions={actionsOf}
           revealKey={added}
           rowClass={({ id, working }) =>
