@@ -15,6 +15,7 @@
 #include "common-file/layout.h"
 #include "common-file/store.h"
 #include "common/stream.h"
+#include "common/tar.h"
 
 static bool has_word(const char *words, const char *word)
 {
@@ -60,37 +61,9 @@ static int export_file(FileStore *fs, const char *rel, uint64_t size, struct sto
 static int export_tar(FileStore *fs, const char *rel, struct storaged_stream *s, struct storaged_error *err)
 {
         char path[TREE_PATH_MAX];
-        const char *const argv[] = { "tar",
-                                     "cf",
-                                     "-",
-                                     "--totals",
-                                     "--one-file-system",
-                                     "-p",
-                                     "--sparse",
-                                     "--numeric-owner",
-                                     "--acls",
-                                     "--xattrs",
-                                     "--xattrs-include=user.*",
-                                     "--xattrs-include=security.capability",
-                                     "--warning=no-file-ignored",
-                                     "--warning=no-xattr-write",
-                                     "-C",
-                                     path,
-                                     ".",
-                                     NULL };
-        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = s->fd };
-        struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = store_absolute(fs, rel, path, err);
 
         s->bytes = 0; /* a directory has no virtual size */
-        if (r == 0)
-                r = fs->host->stream_send(fs->host->handle, s, NULL, err);
-        if (r == 0)
-                r = fs->host->proc_run(fs->host->handle, &proc, &result, err);
-        free(result.out);
-        if (r == 0 && result.status != 0)
-                return error_set(err, -EIO, "cannot export %s: tar: %s", path, result.last_error);
-        return r;
+        return store_absolute(fs, rel, path, err) ?: tar_send(fs->host, s, path, err);
 }
 
 /* Sends the image file. It must not depend on other files. */

@@ -14,6 +14,7 @@
 #include "common-file/layout.h"
 #include "common-file/newfile.h"
 #include "common/stream.h"
+#include "common/tar.h"
 
 #define QEMU_IMG_LEAKS 3 /* exit status: leaked clusters, which are harmless */
 
@@ -87,33 +88,9 @@ static int receive_guest_view(FileStore *fs, NewFile *f, struct storaged_stream 
 static int receive_tar(FileStore *fs, NewFile *f, struct storaged_stream *s, struct storaged_error *err)
 {
         char path[TREE_PATH_MAX];
-        const char *const argv[] = { "tar",
-                                     "xpf",
-                                     "-",
-                                     "--numeric-owner",
-                                     "--acls",
-                                     "--xattrs",
-                                     "--xattrs-include=user.*",
-                                     "--xattrs-include=security.capability",
-                                     "--warning=no-timestamp",
-                                     "-C",
-                                     path,
-                                     NULL };
-        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = s->fd, .stdout_fd = -1 };
-        struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = newfile_make_image(fs, f, 0, err);
+        int r = newfile_make_image(fs, f, 0, err) ?: store_absolute(fs, f->tmp.rel, path, err);
 
-        if (r == 0)
-                r = store_absolute(fs, f->tmp.rel, path, err);
-        if (r == 0)
-                r = fs->host->stream_receive(fs->host->handle, s, NULL, err);
-        if (r == 0)
-                r = fs->host->proc_run(fs->host->handle, &proc, &result, err);
-        free(result.out);
-        if (r == 0 && result.status != 0)
-                return error_set(err, -EIO, "%s storage \"%s\": can't unpack the stream: tar: %s", fs->kind->type,
-                                 fs->storage, result.last_error);
-        return r;
+        return r ?: tar_receive(fs->host, s, path, err);
 }
 
 int import_check_image(FileStore *fs, Tree *tree, const char *rel, uint32_t format, uint64_t size,
