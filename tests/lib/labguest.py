@@ -64,7 +64,7 @@ class Counter:
 class Guest:
     """A guest with a configuration and a volume. It writes each number to a block of its own, so a write that was ever lost is missing at the end."""
 
-    def __init__(self, test, n, vmid, storage, is_file=False):
+    def __init__(self, test, n, vmid, storage, is_file=False, iops=""):
         self.test, self.n, self.name = test, n, f"guest{vmid}"
         self.stream = pathlib.Path(test.lab.share, f"{vmid}-on-{n}.stream")
         self.stream.write_bytes(struct.pack("<Q", SIZE) + self.contents(0))
@@ -72,7 +72,8 @@ class Guest:
         volume = f"{storage}:{vmid}/vm-{vmid}-disk-0.raw" if is_file else f"{storage}:vm-{vmid}-disk-0"
         self.run(f"pvesm import {volume} raw+size /share/{self.stream.name};"
                  f"mkdir -p {os.path.dirname(self.conf)}; echo virtio0: {volume} > {self.conf}; pvesm activate {volume};"
-                 f"GUEST_PACED=1 GUEST_UNWRAPPED=1 GUEST_BUS=virtio {GUEST} start {self.name} \"$(pvesm path {volume})\"; {GUEST} writes {self.name}")
+                 f"GUEST_PACED=1 GUEST_UNWRAPPED=1 GUEST_BUS=virtio GUEST_IOPS={iops} {GUEST} start {self.name} \"$(pvesm path {volume})\";"
+                 f"{GUEST} writes {self.name}")
 
     def contents(self, last):
         """The numbers up to `last`, then zeroes, then data that no other disk has."""

@@ -18,6 +18,10 @@ def tap(node, bridge):
     return f"n{node}v{bridge}"
 
 
+def mac(node, bridge):
+    return f"02:77:00:00:0{bridge}:{node:02x}"
+
+
 def ip(lab, *args, check=True):
     """ip(8) in the lab's namespace."""
     return run(["ip", "-n", lab.netns, *args], check=check)

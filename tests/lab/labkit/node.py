@@ -5,7 +5,7 @@ import shlex
 import shutil
 import signal
 
-from . import agent, cpus, net
+from . import agent, cpus, net, zfs
 from .state import HERE, LabError, run, wait_for
 
 MEMORY = "512M"
@@ -26,9 +26,15 @@ def all_of(lab):
     return range(1, lab.settings()["nodes"] + 1)
 
 
+def machines(lab):
+    """The nodes, and the ZFS server behind the last one."""
+    settings = lab.settings()
+    return range(1, max(settings["nodes"], settings.get("zfs") or 0) + 1)
+
+
 def check(lab, n):
     """The number of a node of this lab; LabError names those there are."""
-    if not str(n).isdigit() or int(n) not in all_of(lab):
+    if not str(n).isdigit() or int(n) not in machines(lab):
         raise LabError(f"no node '{n}' in lab '{lab.name}': 1 to {lab.settings()['nodes']}")
     return int(n)
 
@@ -63,16 +69,20 @@ def _root_arguments(lab, n):
 def boot(lab, n):
     """Switches the node on; wait_ready() tells when it answers."""
     settings = lab.settings()
+    arguments = ["net.ifnames=0", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
+    if n == settings.get("zfs"):
+        lab.start(name(n), zfs.argv(lab, n, arguments))
+        return
     uml_dir = os.path.join(lab.dir, "uml")  # UML keeps its sockets here; the path must be short
     shutil.rmtree(os.path.join(uml_dir, name(n)), ignore_errors=True)
     os.makedirs(uml_dir, exist_ok=True)
     argv = ["linux.uml", f"mem={settings.get('memory', MEMORY)}", f"umid={name(n)}", f"uml_dir={uml_dir}/", *_root_arguments(lab, n),
-            "init=/lab/stage1", "con=null", "con0=null,fd:1", "ssl=null", "net.ifnames=0",
+            "init=/lab/stage1", "con=null", "con0=null,fd:1", "ssl=null",
             # A watchdog's reset would otherwise make UML start itself anew in an endless loop.
-            "noreboot", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
+            "noreboot", *arguments]
     for b in net.BRIDGES:
         # gro=1: without it bulk TCP from the host stalls and readers hang in D state.
-        argv.append(f"vec{b}:transport=tap,ifname={net.tap(n, b)},depth=128,gro=1,mac=02:77:00:00:0{b}:{n:02x}")
+        argv.append(f"vec{b}:transport=tap,ifname={net.tap(n, b)},depth=128,gro=1,mac={net.mac(n, b)}")
     lab.start(name(n), argv, cpu=cpus.choose(n))
 
 
@@ -85,7 +95,7 @@ def answers(lab, n, seconds=3):
 
 
 def wait_ready(lab, n, seconds=None):
-    seconds = seconds or (600 if lab.settings().get("systemd") else 60)
+    seconds = seconds or (600 if lab.settings().get("systemd") or n == lab.settings().get("zfs") else 60)
 
     def probe():
         if not is_up(lab, n):
