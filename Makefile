@@ -47,6 +47,7 @@ CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)
 # What the storages on volume groups share: LVM in process, device-mapper.
 LVM_COMMON_SRC := $(wildcard plugins/common-lvm/*.c)
+ZFS_COMMON_OBJ := $(patsubst %.c,$(B)/obj/%.o,$(wildcard plugins/common-zfs/*.c) storaged/base/proc.c)
 LVM_COMMON_OBJ := $(LVM_COMMON_SRC:%.c=$(B)/obj/%.o)
 LIBS_CEPH := -lrados -ljson-c -lpthread
 

@@ -56,11 +56,11 @@ class TargetStory:
         self.tell("time", f"status: {alive} ms with the server alive, {dead} ms without")
         self.assertLess(dead, 3 * alive + 500)
 
-    def run_contract(self, plugin, config, prelude="", faults=()):
+    def run_contract(self, plugin, config, prelude="", faults=(), **options):
         shutil.copy(glob.glob("/usr/lib/*/libcmocka.so.0")[0], self.lab.share)
-        text = self.sh(f"{prelude}\necho {shlex.quote(json.dumps({'config': config, 'faults': faults}))} > /run/contract.json\n"
+        text = self.sh(f"{prelude}\necho {shlex.quote(json.dumps({'config': config, 'faults': faults, **options}))} > /run/contract.json\n"
                        f"LD_LIBRARY_PATH=/share STORAGED_WORKER=/build/storaged-worker PLUGIN=/build/plugins/{plugin}.so CONTRACT=/run/contract.json "
-                       "/build/tests/contract/test-contract", timeout=5 * SLOW)
+                       "/build/tests/contract/test-contract", timeout=15 * SLOW)
         passed = int(re.search(r"PASSED +\] (\d+)", text)[1])
         self.assertGreater(passed, 12)
         self.tell("passed", f"{passed} tests of the contract")

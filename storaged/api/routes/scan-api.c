@@ -52,11 +52,19 @@ static int sort_params(const Request *r, const Type *type, Params *plain, json_o
         return n;
 }
 
+/* Proxmox VE's name for the scan of local pools is that of another type. */
+static const Type *find_type(const Request *r)
+{
+        const char *kind = request_get(r, "kind");
+
+        return schema_find(r->core->schema, str_eq(kind, "zfs") ? "zfspool" : kind);
+}
+
 static void scan(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *kind = request_get(r, "kind");
-        const Type *type = schema_find(r->core->schema, kind);
+        const Type *type = find_type(r);
         DeclaredArgs args = { 0 };
         AUTO(params_deinit) Params given = PARAMS_INIT;
         AUTO_JSON *secrets = json_object_new_object();
@@ -70,7 +78,7 @@ static void scan(Request *r)
         if (n >= 0)
                 n = declared_check(type, json_get(type->scan, "params"), &given, &args, &err);
         if (n >= 0)
-                action_scan(r->core, kind, args.items, args.n, secrets, request_on_reply, r);
+                action_scan(r->core, type->name, args.items, args.n, secrets, request_on_reply, r);
         else
                 request_fail(r, n, &err);
         VEC_DEINIT(&args);
@@ -79,7 +87,7 @@ static void scan(Request *r)
 /* A plugin gets a secret as the path of a file on the node. */
 static int permit_scan(const Request *r, struct storaged_error *err)
 {
-        const Type *type = schema_find(r->core->schema, request_get(r, "kind"));
+        const Type *type = find_type(r);
 
         for (size_t i = 0; type && i < r->params.n; i++) {
                 const Property *p = type_find_property(type, r->params.items[i].name);

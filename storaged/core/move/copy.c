@@ -357,7 +357,8 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
                 source.stream = "tar+size";
                 source.args = TEXTS("path", d->to_path);
                 move_reach(j, m, PHASE_VERIFY, share);
-                return pass_run(j, &source, err);
+                /* A snapshot has no path to compare with, and came in a stream with checksums. */
+                return snapshot ? 0 : pass_run(j, &source, err);
         }
         source.args = json_object_new_object();
         copy.args = json_object_new_object();

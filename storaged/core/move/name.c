@@ -38,7 +38,8 @@ static bool has_name(const StrList *volids, const char *name, bool in_any_format
 
 void name_make(const NameSpec *s, const char *label, char ret[static DISK_NAME_SIZE])
 {
-        bool has_extension = s->naming == STORAGED_NAMING_FILE || !str_eq(s->format, "raw");
+        bool has_extension =
+                s->naming == STORAGED_NAMING_FILE || (!str_eq(s->format, "raw") && !str_eq(s->format, "subvol"));
 
         (void) snprintf(ret, DISK_NAME_SIZE, "%s-%u-%.*s%s%s", str_eq(s->format, "subvol") ? "subvol" : "vm", s->vmid,
                         LABEL_SIZE, label, has_extension ? "." : "", has_extension ? s->format : "");

@@ -249,6 +249,8 @@ static void choose_snapshots(Plan *p)
                  has_valid_names(p, args_is_snapshot) && !storage_has_chains(p->to) && *to->exports_with_snapshots &&
                  str_eq(from->exports_with_snapshots, to->exports_with_snapshots))
                 p->stream = to->exports_with_snapshots;
+        else if (p->stream)
+                p->loss = "an archive of a directory has only its current state";
         else if (!has_valid_names(p, snapshot_name_is_valid))
                 p->loss = "one has a name that is not 2 to 40 letters, digits, - or _, beginning with a letter";
         else if (p->source->largest_snapshot > p->stat->size)

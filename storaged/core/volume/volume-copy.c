@@ -114,7 +114,7 @@ static int pick_stream(Copy *copy, const Type *from, const Type *to, json_object
 /* The source's name in the target's naming scheme. The copy of a template is an ordinary volume. */
 static int derive_name(Copy *copy, const Type *from, const Type *to, struct storaged_error *err)
 {
-        const char *source = copy->request->volname, *rest;
+        const char *source = copy->request->volname, *prefix, *rest;
         struct storaged_volname v;
         char *dot;
         int r = volname_parse(from->naming, source, &v, err);
@@ -132,11 +132,12 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
         dot = from->naming == STORAGED_NAMING_FILE ? strrchr(v.name, '.') : NULL;
         if (dot)
                 *dot = '\0';
-        rest = str_skip(v.name, "base-");
+        rest = str_skip(v.name, "base-") ?: str_skip(v.name, "basevol-");
+        prefix = !rest ? "" : str_eq(v.format, "subvol") ? "subvol-" : "vm-";
         if (to->naming != STORAGED_NAMING_FILE)
-                r = str_printf(&copy->target_volname, "%s%s", rest ? "vm-" : "", rest ? rest : v.name);
+                r = str_printf(&copy->target_volname, "%s%s", prefix, rest ? rest : v.name);
         else
-                r = str_printf(&copy->target_volname, "%u/%s%s.%.*s", v.vmid, rest ? "vm-" : "", rest ? rest : v.name,
+                r = str_printf(&copy->target_volname, "%u/%s%s.%.*s", v.vmid, prefix, rest ? rest : v.name,
                                (int) strcspn(copy->stream, "+"),
                                str_eq(copy->stream, "tar+size") ? "subvol" : copy->stream);
         return r < 0 ? error_set(err, r, "out of memory") : 0;

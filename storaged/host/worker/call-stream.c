@@ -40,11 +40,16 @@ static int connect_unix(const char *key, const char *path, int type, int *ret, s
         return 0;
 }
 
+static bool is_copied_by_program(const char *format)
+{
+        return str_eq(format, "tar+size") || str_eq(format, "zfs");
+}
+
 /* Whether the host copies all of such a stream. Archives and differences are written by a program or the plugin. */
 static bool is_copied_by_host(const Call *c, const char *format)
 {
-        return c->ops->traits && (c->ops->traits->flags & STORAGED_TRAIT_HOST_STREAMS) && !str_eq(format, "tar+size") &&
-               !str_eq(format, "rbd+size");
+        return c->ops->traits && (c->ops->traits->flags & STORAGED_TRAIT_HOST_STREAMS) &&
+               !is_copied_by_program(format) && !str_eq(format, "rbd+size");
 }
 
 /* Takes the offer of pvesm, as wire/file-offer.h describes it. */
@@ -96,11 +101,11 @@ static int call_stream(Call *c, const char *key, const char *format, int *ret)
         return 0;
 }
 
-/* tar works on the descriptor itself, so the plugin has no progress by which it could be paced. */
-static int relay_tar(Call *c, const char *format, bool is_output, PaceRelay *relay, int *fd)
+/* A program works on the descriptor itself, so the plugin has no progress by which it could be paced. */
+static int relay_program(Call *c, const char *format, bool is_output, PaceRelay *relay, int *fd)
 {
         const PaceRate *rate = c->target->transfer->control.rate;
-        int r = rate && str_eq(format, "tar+size") ? pace_relay_begin(relay, rate, is_output, fd) : 0;
+        int r = rate && is_copied_by_program(format) ? pace_relay_begin(relay, rate, is_output, fd) : 0;
 
         return r < 0 ? error_set(c->err, r, "can't relay the stream: %s", strerror(-r)) : 0;
 }
@@ -143,7 +148,7 @@ int call_export(Call *c)
         if (r >= 0)
                 r = call_stream(c, "to", spec.stream_format, &fd);
         if (r >= 0)
-                r = relay_tar(c, spec.stream_format, true, &relay, &fd);
+                r = relay_program(c, spec.stream_format, true, &relay, &fd);
         if (r < 0)
                 return r;
         spec.with_snapshots = json_get_bool(c->args, "with_snapshots", false);
@@ -191,7 +196,7 @@ int call_import(Call *c)
         if (r >= 0)
                 r = call_stream(c, "from", spec.stream_format, &fd);
         if (r >= 0)
-                r = relay_tar(c, spec.stream_format, false, &relay, &fd);
+                r = relay_program(c, spec.stream_format, false, &relay, &fd);
         if (r < 0)
                 return r;
         spec.volname = vol.volname;

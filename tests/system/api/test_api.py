@@ -138,20 +138,20 @@ class Storages(DaemonTest):
         self.refused(self.d.request("GET", "/storage", {"type": "floppy"}), 400, "type")
 
     def test_types_without_a_plugin_are_kept_and_unsupported(self):
-        self.write_config("zfspool: ceph\n\tpool kube\n\tcontent images\n\n")
+        self.write_config("btrfs: ceph\n\tpath /kube\n\tcontent images\n\n")
         wait_until(lambda: "ceph" in [s["storage"] for s in self.d.get("/storage")], "the definition is read", 5)
-        self.assertEqual(self.d.get("/storage/ceph")["pool"], "kube")
+        self.assertEqual(self.d.get("/storage/ceph")["path"], "/kube")
         row = self.d.status("ceph")
         self.assertEqual((row["active"], row["state"]), (0, "unsupported"))
-        self.assertIn("zfspool", row.get("reason", ""))
+        self.assertIn("btrfs", row.get("reason", ""))
         r = self.refused(self.d.request("GET", self.d.at("ceph", "/content")), 501)
-        self.assertIn("zfspool", r.message)
+        self.assertIn("btrfs", r.message)
         before = self.d.config_text()
-        r = self.refused(self.d.request("POST", "/storage", {"type": "zfspool", "storage": "san", "pool": "tank"}), 501)
-        self.assertIn("zfspool", r.message)
+        r = self.refused(self.d.request("POST", "/storage", {"type": "btrfs", "storage": "san", "path": "/tank"}), 501)
+        self.assertIn("btrfs", r.message)
         self.assertEqual(self.d.config_text(), before)
         self.d.add_dir("st")
-        self.assertIn(b"zfspool: ceph\n\tpool kube\n\tcontent images\n", self.d.config_text())
+        self.assertIn(b"btrfs: ceph\n\tpath /kube\n\tcontent images\n", self.d.config_text())
         self.d.delete("/storage/ceph")
 
 

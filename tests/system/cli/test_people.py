@@ -76,7 +76,7 @@ class People(DaemonTest):
     def test_help_tells_served_types_from_others(self):
         served, others = self.d.pvesm("help", "add").out.split("Types that storaged serves:")[1].split("does not serve:")
         self.assertRegex(served, r"(?m)^  dir ")
-        self.assertRegex(others, r"(?m)^  zfspool ")
+        self.assertRegex(others, r"(?m)^  btrfs ")
         self.assertNotRegex(served, r"(?m)^  esxi ")
         self.assertIn("does not serve", self.d.pvesm("help", "add", "esxi").out)
 

@@ -104,7 +104,7 @@ class OneNode(DaemonTest):
             self.enterContext(tmpfs(self.tmp + "/disk", "1M"))
 
     def test_no_alarm_for_short_faults_or_storages_of_others(self):
-        self.write_config(NO_LOCAL + "dir: far\n\tpath /nowhere\n\tis_mountpoint 1\n\tnodes n2\n\nzfspool: foreign\n\tpool tank\n")
+        self.write_config(NO_LOCAL + "dir: far\n\tpath /nowhere\n\tis_mountpoint 1\n\tnodes n2\n\nbtrfs: foreign\n\tpath /tank\n")
         self.assert_quiet()
         self.d.put("/cluster/monitor", delay=3000)
         self.d.add_dir("st", self.path)

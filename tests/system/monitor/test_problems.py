@@ -156,7 +156,7 @@ class OneNode(DaemonTest):
         self.assertEqual([p["code"] for p in self.d.status("ibm")["problems"]], ["INACTIVE"])
 
     def test_advice_on_types_without_a_plugin(self):
-        text = NO_LOCAL + "zfspool: tank\n\tpool tank\n\nbtrfs: tree\n\tpath /tree\n\n"
+        text = NO_LOCAL + "btrfs: tank\n\tpath /tank\n\nbtrfs: tree\n\tpath /tree\n\n"
         text += "iscsidirect: far\n\tportal 127.0.0.1\n\ttarget iqn.2000-01.example:far\n"
         self.write_config(text)
         rows = wait_until(lambda: [row for row in self.d.get("/nodes/n1/doctor") if row["code"] == "NO_PLUGIN"], "the doctor has the storages")

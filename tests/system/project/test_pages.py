@@ -16,7 +16,7 @@ from qemuguest import QemuGuest, write_conf  # noqa: E402
 PAGE = "docs/operate.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
 NOT_CODES = set("""DELETE GET HEALTH_WARN KDMV KMGT LABEL LABELONE MOUNT NFS PATH_ PATH_FAILED PATH_REINSTATED POST PTTYPE PUT RUNNING STREAM TYPE
-                   AUTH_FAILED CHAP CHAP_ LOGGED_IN NT_STATUS_ QEMU SMB USAGE UUID LVM ZFS""".split())
+                   AUTH_FAILED CHAP CHAP_ LOGGED_IN NT_STATUS_ ONLINE QEMU SMB USAGE UUID LVM ZFS""".split())
 TOKEN = re.compile(r"""/\*.*?\*/ | //[^\n]* | '(?:\\.|[^'\\])*' | "((?:\\.|[^"\\])*)" """, re.S | re.X)
 
 
@@ -126,11 +126,11 @@ class Backup(ClusterfsTest):
         for storage in ("old", "new"):
             n1.d.add_dir(storage, os.path.join(self.tmp, storage))
         with open(n1.pve + "/storage.cfg", "a", encoding="utf-8") as f:
-            f.write("\nzfspool: zfs\n\tpool tank\n")
-        wait_until(lambda: "zfs" in [s["storage"] for s in n2.d.get("/storage")], "the other node has the storages")
+            f.write("\ndrbd: far\n\tresourcegroup tank\n")
+        wait_until(lambda: "far" in [s["storage"] for s in n2.d.get("/storage")], "the other node has the storages")
         moved, live, grown = n2.d.alloc("old", 100), n1.d.alloc("old", 101), n1.d.alloc("old", 103)
         confs = [write_conf(n.pve, vmid, f"virtio0: {disk}\n", n.name)
-                 for n, vmid, disk in ((n1, 101, live), (n1, 102, "zfs:vm-102-disk-0"), (n1, 103, grown), (n2, 100, moved))]
+                 for n, vmid, disk in ((n1, 101, live), (n1, 102, "far:vm-102-disk-0"), (n1, 103, grown), (n2, 100, moved))]
         n2.d.pvesm("config", "backup", file)
         n2.d.pvesm("move", moved, "new")
         run("truncate", "-s", "1M", self.tmp + "/zvol")

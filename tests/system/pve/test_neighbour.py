@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import REPO, DaemonTest, main, wait_until
 
-THEIRS = "zfspool: tank\n\tpool rpool/data\n\tnew-in-10 1\n\ndrbd: linstor\n\tresourcegroup rg\n\n"
+THEIRS = "btrfs: tank\n\tpath /tank\n\tnew-in-10 1\n\ndrbd: linstor\n\tresourcegroup rg\n\n"
 
 
 class Site(DaemonTest):

@@ -17,6 +17,7 @@ import san from './san.json';
 import separation from './separation.json';
 import tasks from './tasks.json';
 import volumes from './volumes.json';
+import zfs from './zfs.json';
 
 /** Each of the actions, such as "read {1}", can stand for {0}. */
 const FAILURES = [
@@ -53,6 +54,7 @@ const sentences = [
   separation,
   tasks,
   volumes,
+  zfs,
 ].flat();
 const failures = FAILURES.flatMap((frame) =>
   actions.map((action) => frame.map((text, at) => text.replace('{0}', action[at] ?? ''))),

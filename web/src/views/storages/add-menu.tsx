@@ -9,7 +9,7 @@ import { useStorageTypes } from './schema';
 import { t, typeSummaries } from './texts';
 
 const SHARED = ['lvm', 'lun', 'iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'glusterfs', 'multipath'];
-const LOCAL = ['dir', 'lvmthin'];
+const LOCAL = ['dir', 'lvmthin', 'zfspool'];
 
 /** Mounted when the menu opens, so that the first page does without the schema. */
 function Types() {

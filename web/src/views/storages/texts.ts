@@ -172,6 +172,7 @@ export const types = catalogue({
   cephfs: everywhere('CephFS'),
   lvm: everywhere('LVM'),
   lvmthin: everywhere('LVM-thin'),
+  zfspool: ['ZFS pool', 'ZFS-Pool', 'ZFS 存储池', 'Пул ZFS'],
   multipath: ['Whole LUNs', 'Ganze LUNs', '整个 LUN', 'Цілі LUN'],
 });
 
@@ -195,6 +196,12 @@ export const typeSummaries = catalogue({
     'Спільний ресурс сервера Windows або Samba',
   ],
   glusterfs: ['A Gluster volume', 'Ein Gluster-Volume', 'Gluster 卷', 'Том Gluster'],
+  zfspool: [
+    'A dataset of a local pool',
+    'Ein Dataset eines lokalen Pools',
+    '本地存储池的数据集',
+    'Набір даних локального пулу',
+  ],
   rbd: ['Disk images in a pool', 'Disk-Images in einem Pool', '存储池中的磁盘映像', 'Образи дисків у пулі'],
   cephfs: [
     'Backups, ISO images and templates',

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Space and health. Commands hang on a suspended pool, so its state comes from the kernel's file, which never does. */
+#include <inttypes.h>
+
+#include "common-zfs/operations.h"
+
+/* Returns 1 if the pool works, but is degraded. */
+static int check_state(Zfs *z, STORAGED_ERR)
+{
+        AUTO(freep) char *state = NULL;
+        int r = z->access->read_file(z, ZFS_WORD(ZFS_KSTAT "%s/state", z->pool), &state, err);
+
+        if (r < 0 || str_eq(state, "ONLINE\n"))
+                return r;
+        if (!state)
+                return error_set_param(err, -ENODEV, "pool", "ZFS pool '%s' is not imported; see `zpool import`",
+                                       z->pool);
+        state[strcspn(state, "\n")] = '\0';
+        r = error_set(err, -ENODEV, "ZFS pool '%s' is %.20s; see `zpool status`", z->pool, state);
+        return str_eq(state, "DEGRADED") ? 1 : r;
+}
+
+int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        int r = check_state(z, err);
+
+        if (r < 0)
+                return r;
+        if (r > 0)
+                (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", err->text);
+        r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used", z->dataset);
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (r < 0 || sscanf(text, "filesystem %" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) != 2)
+                return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
+                                       z->dataset);
+        ret->total_bytes = ret->avail_bytes + ret->used_bytes;
+        ret->is_active = true;
+        return 0;
+}
+
+int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR)
+{
+        struct storaged_status status = { 0 };
+        int r = zfs_need_active(z, &status, err);
+
+        if (r < 0)
+                return r;
+        ret->total_bytes = status.total_bytes;
+        ret->avail_bytes = status.avail_bytes;
+        (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);
+        return 0;
+}
+
+static int report(storaged_finding_fn fn, void *userdata, const char *code, const char *severity, const char *summary,
+                  const char *action)
+{
+        return fn(userdata,
+                  &(struct storaged_finding) { sizeof(struct storaged_finding), code, severity, summary, action });
+}
+
+int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        Zfs *z = self;
+        PoolHealth h;
+        int r = check_state(z, err);
+
+        if (r >= 0)
+                r = z->access->run(z, ZFS_ARGS("zpool", "status", "-p", z->pool), &text, err);
+        if (r < 0)
+                return r;
+        pool_parse_status(text, &h);
+        if (h.device[0])
+                r = report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
+                           ZFS_WORD("device %s of ZFS pool '%s' is not online, or has had errors", h.device, z->pool),
+                           "see `zpool status`; replace the device, or run `zpool clear`");
+        if (r == 0 && h.has_lost_data)
+                r = report(fn, userdata, "ZFS_DATA_LOST", "error",
+                           ZFS_WORD("ZFS pool '%s' has data that it can't repair", z->pool),
+                           "restore the volumes that `zpool status -v` names");
+        return r;
+}
+
+int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        Zfs *z = self;
+        int r = z->access->read_file(z, ZFS_WORD(ZFS_KSTAT "%s/txgs", z->pool), &text, err);
+
+        *ret = r == 0 && text ? pool_parse_stamp(text) : 0;
+        return 0;
+}

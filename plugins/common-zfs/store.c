@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * ZFS makes each change atomically. What takes several is built under a temporary name, which says whose it is, and is
+ * then renamed. The licence of its libraries does not let us link them, so we run its commands.
+ */
+#include "common-zfs/store.h"
+
+#include <poll.h>
+#include <signal.h>
+
+#include "base/clock.h"
+#include "base/proc.h"
+
+#define BUSY_USEC (5 * USEC_PER_SEC)
+#define POLL_MS 50
+
+ZfsWord zfs_word(const char *fmt, ...)
+{
+        ZfsWord w;
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(w.text, sizeof(w.text), fmt, ap);
+        va_end(ap);
+        return w;
+}
+
+static int refuse_name(const char *param, const char *name, STORAGED_ERR)
+{
+        return error_set_param(err, -EINVAL, param,
+                               "invalid ZFS name '%.300s': use letters, digits and _.:-, at most 255 with the pool",
+                               name);
+}
+
+int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, const struct storaged_config *config,
+             STORAGED_ERR)
+{
+        const char *dataset = storaged_config_get(config, "pool") ?: "",
+                   *block = storaged_config_get(config, "blocksize");
+
+        *z = (Zfs) { host, access, .block_bytes = block ? zfs_parse_block_size(block) : 0,
+                     .is_sparse = storaged_config_get_bool(config, "sparse") };
+        if (!zfs_name_is_valid(dataset, "/"))
+                return refuse_name("pool", dataset, err);
+        if (block && !z->block_bytes)
+                return error_set_param(err, -EINVAL, "blocksize",
+                                       "invalid block size '%s': use a power of two from 512 to 16M", block);
+        (void) snprintf(z->storage, sizeof(z->storage), "%s", config->storage);
+        (void) snprintf(z->dataset, sizeof(z->dataset), "%s", dataset);
+        (void) snprintf(z->pool, sizeof(z->pool), "%.*s", (int) strcspn(dataset, "/"), dataset);
+        (void) snprintf(z->temporary, sizeof(z->temporary), ZFS_TEMPORARY "%s-%d", host->node, getpid());
+        return 0;
+}
+
+int zfs_exec(const char *const *argv, char **ret, STORAGED_ERR)
+{
+        AUTO(proc_result_deinit) ProcResult p = PROC_RESULT_INIT;
+        int r = proc_run(&(ProcSpec) { argv, .stdin_fd = -1, .stdout_fd = -1 }, &p, err);
+        ZfsWord message = zfs_word("%s%s%s", p.previous_error, p.previous_error[0] ? " " : "", p.last_error);
+
+        if (r == -ENOENT)
+                return error_set(err, -ENOPKG, "%s is not installed", argv[0]);
+        if (r < 0)
+                return r;
+        if (p.status != 0)
+                return error_set(err, zfs_code_from_message(message.text), "%s: %s", argv[0], message.text);
+        if (ret)
+                *ret = TAKE(p.out) ?: strdup("");
+        return ret && !*ret ? error_oom(err) : 0;
+}
+
+int zfs_check_name(const Zfs *z, const char *name, STORAGED_ERR)
+{
+        return zfs_name_is_valid(name, "") && strlen(ZFS_FULL(z, name)) < ZFS_NAME_MAX ? 0
+                                                                                       : refuse_name("name", name, err);
+}
+
+int zfs_commit(const Zfs *z, const char *point, STORAGED_ERR)
+{
+        int r = z->host->fault(z->host->handle, ZFS_WORD("zfs.%s", point));
+
+        return r < 0 ? error_set(err, r, "fault point zfs.%s", point) : z->host->may_commit(z->host->handle, err);
+}
+
+bool zfs_pause(uint64_t end_usec)
+{
+        (void) poll(NULL, 0, POLL_MS);
+        return now_usec() < end_usec;
+}
+
+/* --- reading */
+
+static int read_datasets(Zfs *z, const char *full, const char *types, Datasets *ret, STORAGED_ERR)
+{
+        int r;
+
+        datasets_deinit(ret);
+        r = ZFS_READ(z, &ret->text, err, "list", "-Hp", "-d1", "-screatetxg", "-t", types, "-o", DATASET_COLUMNS, full);
+        if (r < 0)
+                return r;
+        r = datasets_parse(ret, z->dataset);
+        if (r == 0 && !str_eq(full, z->dataset) && (ret->n == 0 || !str_eq(ret->items[0].full, full)))
+                r = -EBADMSG;
+        return r < 0 ? error_set(err, r, "can't read %s: %s", full, strerror(-r)) : 0;
+}
+
+int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
+{
+        int r = read_datasets(z, z->dataset, "filesystem,volume", ret, err);
+
+        if (r == -ENOENT) /* that would say that a volume is gone */
+                return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
+                                       z->dataset);
+        return r;
+}
+
+int zfs_read_family(Zfs *z, const char *name, Datasets *ret, STORAGED_ERR)
+{
+        return zfs_check_name(z, name, err)
+                       ?: read_datasets(z, ZFS_FULL(z, name), "filesystem,volume,snapshot", ret, err);
+}
+
+int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR)
+{
+        int r = zfs_read_family(z, vol->name, ret, err);
+
+        if (r == -ENOENT || (r == 0 && ret->items[0].is_filesystem != zfs_is_subvol(vol)))
+                return zfs_read_children(z, ret, err)
+                               ?: error_set(err, -ENOENT, "volume '%s:%s' does not exist", z->storage, vol->volname);
+        if (r == 0 && snap && !family_find_snapshot(ret, snap))
+                return error_set(err, -ENOENT, "volume \"%s\" has no snapshot \"%s\"", vol->volname, snap);
+        return r;
+}
+
+int zfs_get_number(Zfs *z, const char *full, const char *property, uint64_t *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        int r = ZFS_READ(z, &text, err, "get", "-Hpo", "value", property, full);
+
+        if (r == 0)
+                *ret = strtoull(text, NULL, 10);
+        return r;
+}
+
+/* --- removing */
+
+int zfs_destroy(Zfs *z, const char *full, STORAGED_ERR)
+{
+        uint64_t end = now_usec() + BUSY_USEC;
+        int r;
+
+        do /* udev reads a device after each writer has closed it */
+                r = ZFS_RUN(z, err, "destroy", "-r", full);
+        while (r == -EBUSY && zfs_pause(end));
+        return r;
+}
+
+void zfs_discard(Zfs *z, const char *name)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        int r = zfs_read_family(z, name, &family, &why) ?: z->access->withdraw(z, family.items, &why);
+
+        if (r >= 0)
+                r = zfs_destroy(z, family.items->full, &why);
+        if (r < 0 && r != -ENOENT)
+                z->host->log(z->host->handle, STORAGED_LOG_WARNING, "can't remove %s: %s", name, why.text);
+}
+
+static bool is_left_over(const Zfs *z, const char *name)
+{
+        int pid = zfs_name_get_owner(name, z->host->node);
+
+        return pid > 0 && (pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH));
+}
+
+int zfs_sweep(Zfs *z, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets all = { 0 };
+        int r = zfs_read_children(z, &all, err);
+
+        VEC_EACH (d, &all)
+                if (r == 0 && is_left_over(z, d->name))
+                        zfs_discard(z, d->name);
+        return r;
+}
+
+int zfs_find_to_change(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR)
+{
+        int r = zfs_find(z, vol, snap, ret, err);
+        bool has_changed = false;
+
+        VEC_EACH (d, ret) {
+                if (r == 0 && d->clones && strstr(d->clones, "/" ZFS_TEMPORARY))
+                        r = zfs_sweep(z, err);
+                else if (r == 0 && d->snapshot && is_left_over(z, d->snapshot))
+                        r = ZFS_RUN(z, err, "destroy", d->full);
+                else
+                        continue;
+                has_changed = true;
+        }
+        return r == 0 && has_changed ? zfs_find(z, vol, snap, ret, err) : r;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A dataset whose children are a storage's volumes, on this node or on a server. */
+#include <limits.h>
+
+#include "common-zfs/dataset.h"
+
+#define ZFS_KSTAT "/proc/spl/kstat/zfs/"
+#define ZFS_ARGS(...) ((const char *const[]) { __VA_ARGS__, NULL })
+#define ZFS_READ(z, ret, err, ...) (z)->access->run(z, ZFS_ARGS("zfs", __VA_ARGS__), ret, err)
+#define ZFS_RUN(z, err, ...) ZFS_READ(z, NULL, err, __VA_ARGS__)
+
+typedef struct Zfs Zfs;
+
+/* How this node reaches the pool and the data. A name is that of a child of the storage's dataset. */
+typedef struct ZfsAccess {
+        /* Runs a program where the pool is. `ret`, for its output, may be NULL. */
+        int (*run)(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR);
+        /* Reads one of the kernel's files about the pool. *ret is NULL if it does not exist. */
+        int (*read_file)(Zfs *z, const char *path, char **ret, STORAGED_ERR);
+        /* Makes a new or withdrawn volume available. `state`: what `withdraw` returned, or 0. */
+        int (*publish)(Zfs *z, const char *name, bool is_filesystem, int state, STORAGED_ERR);
+        /* Proves that nothing uses the volume, before it is destroyed, renamed or replaced. -EBUSY. */
+        int (*withdraw)(Zfs *z, const Dataset *d, STORAGED_ERR);
+        /* Provides the device or directory on this node, until `release`. */
+        int (*attach)(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR);
+        void (*release)(Zfs *z, const char *name); /* or NULL */
+} ZfsAccess;
+
+/* The first member of a plugin's `self`. */
+struct Zfs {
+        const struct storaged_host *host;
+        const ZfsAccess *access;
+        char storage[ZFS_NAME_MAX];
+        char dataset[ZFS_NAME_MAX];    /* the property `pool` */
+        char pool[ZFS_NAME_MAX];       /* its first part */
+        char temporary[ZFS_NAME_MAX];  /* this process's name for what is unfinished */
+        char device_dir[PATH_MAX / 2]; /* has a link to each active disk */
+        uint64_t block_bytes;          /* 0: the default of ZFS */
+        bool is_sparse;
+};
+
+/* An argument of a command. */
+typedef struct ZfsWord {
+        char text[2 * STORAGED_VOLNAME_MAX];
+} ZfsWord;
+
+ZfsWord zfs_word(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+#define ZFS_WORD(...) (zfs_word(__VA_ARGS__).text) /* valid until the end of the statement */
+#define ZFS_FULL(z, name) ZFS_WORD("%s/%s", (z)->dataset, name)
+
+static inline bool zfs_is_subvol(STORAGED_VOL)
+{
+        return str_eq(vol->format, "subvol");
+}
+
+int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, const struct storaged_config *config,
+             STORAGED_ERR);
+/* Not through the host, which would also end what cleans up after a cancellation. `ret` may be NULL. */
+int zfs_exec(const char *const *argv, char **ret, STORAGED_ERR);
+int zfs_check_name(const Zfs *z, const char *name, STORAGED_ERR);
+/* The last step before a change: the fault point, and whether the cluster lock is still ours. */
+int zfs_commit(const Zfs *z, const char *point, STORAGED_ERR);
+/* For loops that wait for udev: pauses, and returns false once `end_usec` has passed. */
+bool zfs_pause(uint64_t end_usec);
+
+int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR);
+int zfs_read_family(Zfs *z, const char *name, Datasets *ret, STORAGED_ERR);
+/* The family of a volume, which has the snapshot `snap` unless that is NULL. -ENOENT. */
+int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR);
+/* The same, after removing what this node's interrupted exports have left of it. */
+int zfs_find_to_change(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR);
+/* 0 if the property is no number. */
+int zfs_get_number(Zfs *z, const char *full, const char *property, uint64_t *ret, STORAGED_ERR);
+
+/* Destroys a withdrawn volume with its snapshots. */
+int zfs_destroy(Zfs *z, const char *full, STORAGED_ERR);
+/* Removes a temporary dataset, if it exists. After a failure, zfs_sweep() tries again. */
+void zfs_discard(Zfs *z, const char *name);
+/* Removes the temporary datasets of this process, and of this node's dead ones. */
+int zfs_sweep(Zfs *z, STORAGED_ERR);

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The streams that other types understand. A snapshot is read through a temporary clone, so no property has to change.
+ */
+#include <fcntl.h>
+
+#include "common-zfs/operations.h"
+#include "common/stream.h"
+#include "common/tar.h"
+
+static int check_format(STORAGED_VOL, const char *format, bool has_snapshots, STORAGED_ERR)
+{
+        const char *plain = zfs_is_subvol(vol) ? "tar+size" : "raw+size";
+
+        if (str_eq(format, plain) && !has_snapshots)
+                return 0;
+        return error_set_param(err, -EOPNOTSUPP, "format", "volume '%s' has no such stream: use %s, without snapshots",
+                               vol->volname, plain);
+}
+
+static int copy_device(const Zfs *z, const char *path, struct storaged_stream *s, bool is_import, STORAGED_ERR)
+{
+        AUTO(closep) int fd = open(path, (is_import ? O_RDWR : O_RDONLY) | O_CLOEXEC);
+        struct storaged_disk disk = { .size = sizeof(disk), .name = path, .fd = fd };
+
+        if (fd < 0)
+                return error_set(err, -errno, "can't open %s: %m", path);
+        if (!is_import)
+                return z->host->stream_send(z->host->handle, s, &disk, err);
+        disk.flags = STORAGED_DISK_ZEROED;
+        return z->host->stream_receive(z->host->handle, s, &disk, err) ?: stream_need_sectors(s, err);
+}
+
+static int copy_data(Zfs *z, const char *name, bool is_filesystem, struct storaged_stream *s, bool is_import,
+                     STORAGED_ERR)
+{
+        char path[PATH_MAX];
+        int r = z->access->attach(z, name, is_filesystem, path, err);
+
+        if (r < 0)
+                return r;
+        if (is_filesystem)
+                r = (is_import ? tar_receive : tar_send)(z->host, s, path, err);
+        else
+                r = copy_device(z, path, s, is_import, err);
+        if (z->access->release)
+                z->access->release(z, name);
+        return r;
+}
+
+int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
+               STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        Zfs *z = self;
+        struct storaged_stream s = STREAM_OF(z->storage, fd);
+        int r = check_format(vol, stream_format, with_snapshots, err) ?: zfs_find(z, vol, snap, &family, err);
+
+        r = r ?: family_check_childless(&family, err); /* tar would leave them out */
+        if (r < 0)
+                return r;
+        if (zfs_is_subvol(vol))
+                s.bytes = family.items->bytes;
+        if (!snap)
+                return copy_data(z, vol->name, zfs_is_subvol(vol), &s, false, err);
+        r = zfs_create_clone(z, family.items, snap, z->temporary, err);
+        r = r ?: copy_data(z, z->temporary, zfs_is_subvol(vol), &s, false, err);
+        zfs_discard(z, z->temporary);
+        return r;
+}
+
+static int pick_name(Zfs *z, const struct storaged_import_spec *spec, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
+{
+        int r = zfs_pick_name(z, vol->vmid, zfs_is_subvol(vol), vol->name, ret_volname, err);
+
+        return r == -EEXIST && spec->allow_rename
+                       ? zfs_pick_name(z, vol->vmid, zfs_is_subvol(vol), NULL, ret_volname, err)
+                       : r;
+}
+
+static int finish_import(Zfs *z, const struct storaged_import_spec *spec, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        int r = z->host->lock(z->host->handle, true, err) ?: zfs_commit(z, "import.written", err);
+
+        r = r ?: pick_name(z, spec, vol, ret_volname, err) ?: zfs_read_family(z, z->temporary, &family, err);
+        if (r < 0)
+                return r;
+        return zfs_give_name(z, &family, ret_volname,
+                             str_skip(ret_volname, "base") && !family_find_snapshot(&family, ZFS_BASE_SNAPSHOT), err);
+}
+
+int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET,
+                    STORAGED_ERR)
+{
+        int r = pick_name(z, spec, vol, ret_volname, err);
+
+        if (r < 0)
+                return r;
+        r = fill(z, vol, fd, err) ?: finish_import(z, spec, vol, ret_volname, err);
+        if (r < 0)
+                zfs_discard(z, z->temporary);
+        return r;
+}
+
+static int fill_plain(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
+{
+        struct storaged_stream s = STREAM_OF(z->storage, fd);
+        int r = z->host->stream_open(z->host->handle, &s, err);
+
+        r = r ?: zfs_create(z, z->temporary, zfs_is_subvol(vol), s.bytes, err);
+        return r ?: copy_data(z, z->temporary, zfs_is_subvol(vol), &s, true, err);
+}
+
+int zfs_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR)
+{
+        int r = check_format(vol, spec->stream_format, spec->with_snapshots || spec->base, err);
+
+        return r ?: zfs_import_with(self, fill_plain, spec, vol, fd, ret_volname, err);
+}

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* udev makes the links in /dev/zvol late, and an old one may lead to another volume. So we ask each device its name. */
+#include "zfspool/local.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <inttypes.h>
+#include <sys/ioctl.h>
+
+#include "base/clock.h"
+#include "common/open-files.h"
+
+#define GET_VOLUME_NAME _IOR(0x12, 125, char[ZFS_NAME_MAX])
+#define LINK_USEC (20 * USEC_PER_SEC)
+#define BUSY_USEC (3 * USEC_PER_SEC)
+
+static int run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
+{
+        (void) z;
+        return zfs_exec(argv, ret, err);
+}
+
+static int read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
+{
+        AUTO(fclosep) FILE *f = fopen(ZFS_WORD("%s%s", z->host->root, path), "re");
+        size_t size = 0;
+
+        if (f ? getdelim(ret, &size, '\0', f) > 0 : errno == ENOENT)
+                return 0;
+        return error_set(err, -EIO, "can't read %s: %m", path);
+}
+
+/* --- disks */
+
+/* 1 if the device is that volume, 0 if not, or a negative errno. */
+static int is_device_of(const char *path, const char *full)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        char name[ZFS_NAME_MAX + 1] = "";
+
+        if (fd < 0 || ioctl(fd, GET_VOLUME_NAME, name) < 0)
+                return errno == ENOENT || errno == ENXIO ? 0 : -errno;
+        return str_eq(name, full);
+}
+
+/* 0 if the volume has none. */
+static int find_device(const char *full, char ret[static PATH_MAX])
+{
+        AUTO(globfree) glob_t found = { 0 };
+        int r = 0;
+
+        if (realpath(ZFS_WORD("/dev/zvol/%s", full), ret) && is_device_of(ret, full) > 0)
+                return 1;
+        if (glob("/sys/block/zd*", 0, NULL, &found) == GLOB_NOSPACE)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < found.gl_pathc; i++) {
+                (void) snprintf(ret, PATH_MAX, "/dev%s", strrchr(found.gl_pathv[i], '/'));
+                r = is_device_of(ret, full);
+        }
+        return r;
+}
+
+static int refuse_used(const char *full, STORAGED_ERR)
+{
+        return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it", full);
+}
+
+static int check_device(const char *path, const char *full, STORAGED_ERR)
+{
+        AUTO(open_files_deinit) OpenFiles files = { 0 };
+        AUTO(closep) int fd = open(path, O_RDONLY | O_EXCL | O_CLOEXEC);
+        int r = open_files_read(&files, err);
+
+        return r == 0 && (fd < 0 || open_files_has_disk(&files, path)) ? refuse_used(full, err) : r;
+}
+
+int local_check_unused(const char *full, STORAGED_ERR)
+{
+        uint64_t end = now_usec() + BUSY_USEC;
+        char path[PATH_MAX];
+        int r = find_device(full, path);
+
+        if (r <= 0)
+                return r < 0 ? error_set(err, r, "can't open %s: %s", full, strerror(-r)) : 0;
+        do /* it may be udev */
+                r = check_device(path, full, err);
+        while (r == -EBUSY && zfs_pause(end));
+        return r;
+}
+
+static int wait_for_link(const char *path, const char *full, STORAGED_ERR)
+{
+        uint64_t end = now_usec() + LINK_USEC;
+
+        while (is_device_of(path, full) <= 0)
+                if (!zfs_pause(end))
+                        return error_set(err, -ENODEV,
+                                         "%s has not appeared: check udev, and the volume's volmode and keystatus",
+                                         path);
+        return 0;
+}
+
+/* --- file systems */
+
+static int mount_at(Zfs *z, const char *path, const char *full, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        int r = ZFS_READ(z, &text, err, "list", "-Ho", "mountpoint,mounted", full);
+
+        if (r < 0 || str_eq(text, ZFS_WORD("%s\tyes\n", path)))
+                return r;
+        text[strcspn(text, "\t")] = '\0';
+        if (!str_eq(text, path))
+                return error_set(err, -EINVAL,
+                                 "the mount point of %s is %s, not %s: correct the storage's 'mountpoint'", full, text,
+                                 path);
+        return ZFS_RUN(z, err, "mount", full);
+}
+
+/* The kernel has statistics of a file system while it is mounted anywhere, also only in a container. */
+static bool is_mounted(const Zfs *z, const Dataset *d)
+{
+        return d->id == 0 || access(ZFS_WORD(ZFS_KSTAT "%s/objset-0x%" PRIx64, z->pool, d->id), F_OK) == 0 ||
+               errno != ENOENT;
+}
+
+static int unmount(Zfs *z, const Dataset *d, STORAGED_ERR)
+{
+        int r;
+
+        if (!is_mounted(z, d))
+                return 0;
+        r = ZFS_RUN(z, err, "unmount", d->full);
+        if (!is_mounted(z, d))
+                return 0;
+        if (r == 0)
+                (void) ZFS_RUN(z, err, "mount", d->full); /* else the next activation does it */
+        return refuse_used(d->full, err);
+}
+
+/* --- both */
+
+static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)
+{
+        (void) snprintf(ret, PATH_MAX, "%s/%s", is_filesystem ? ((Local *) z)->mountpoint : z->device_dir, name);
+        return is_filesystem ? mount_at(z, ret, ZFS_FULL(z, name), err) : wait_for_link(ret, ZFS_FULL(z, name), err);
+}
+
+static int publish(Zfs *z, const char *name, bool is_filesystem, int state, STORAGED_ERR)
+{
+        char path[PATH_MAX];
+
+        (void) state;
+        return attach(z, name, is_filesystem, path, err);
+}
+
+static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
+{
+        int r = d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err);
+
+        if (r == 0 && d->is_filesystem) /* ZFS only removes it when it unmounts by itself */
+                (void) rmdir(ZFS_WORD("%s/%s", ((Local *) z)->mountpoint, d->name));
+        return r;
+}
+
+const ZfsAccess local_access = {
+        .run = run, .read_file = read_file, .publish = publish, .withdraw = withdraw, .attach = attach
+};

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The devices and mounts of a pool on this node. */
+#include "common-zfs/operations.h"
+
+typedef struct Local {
+        Zfs zfs;
+        char mountpoint[STORAGED_VOLNAME_MAX];
+        struct storaged_status last;
+        uint64_t slow_since_ms; /* 0: the pool has answered */
+} Local;
+
+extern const ZfsAccess local_access;
+
+/* -EBUSY if the disk is open, mounted, or below another device. */
+int local_check_unused(const char *full, STORAGED_ERR);

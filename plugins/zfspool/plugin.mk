@@ -1,0 +1,1 @@
+$(B)/plugins/zfspool.so: $(ZFS_COMMON_OBJ)

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * ZFS only sends snapshots, so the present state travels as a temporary one, which both sides remove.
+ * A stream must not choose where it is mounted or to whom it is shared, and never overwrites changes (no -F).
+ */
+#include "zfspool/send.h"
+
+static int run_stream(const Zfs *z, const char *const *argv, int in, int out, STORAGED_ERR)
+{
+        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = in, .stdout_fd = out };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = z->host->proc_run(z->host->handle, &proc, &result, err);
+
+        free(result.out);
+        if (r == 0 && result.status != 0)
+                return error_set(err, zfs_code_from_message(result.last_error), "zfs %s: %s", argv[1],
+                                 result.last_error);
+        return r;
+}
+
+static int send_snapshot(Zfs *z, const char *full, const struct storaged_difference_spec *spec, int fd, STORAGED_ERR)
+{
+        if (!spec->base)
+                return run_stream(z, ZFS_ARGS("zfs", "send", spec->with_snapshots ? "-R" : "-p", full), -1, fd, err);
+        return run_stream(
+                z, ZFS_ARGS("zfs", "send", spec->with_snapshots ? "-pI" : "-pi", ZFS_WORD("@%s", spec->base), full), -1,
+                fd, err);
+}
+
+int send_export_difference(void *self, STORAGED_VOL, const struct storaged_difference_spec *spec, int fd, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        Zfs *z = self;
+        ZfsWord full = zfs_word("%s/%s@%s", z->dataset, vol->name, spec->snapshot ?: z->temporary);
+        int r;
+
+        if (!str_eq(spec->stream_format, "zfs"))
+                return zfs_export(z, vol, spec->stream_format, spec->snapshot, spec->with_snapshots || spec->base, fd,
+                                  err);
+        r = spec->base ? zfs_find(z, vol, spec->base, &family, err) : 0;
+        r = r ?: zfs_find_to_change(z, vol, spec->snapshot, &family, err) ?: family_check_childless(&family, err);
+        if (r == 0 && !spec->snapshot)
+                r = zfs_take_snapshot(z, family.items, z->temporary, err);
+        if (r < 0)
+                return r;
+        r = send_snapshot(z, full.text, spec, fd, err);
+        if (!spec->snapshot)
+                (void) ZFS_RUN(z, NULL, "destroy", "-d", full.text); /* else the volume's next change does it */
+        return r;
+}
+
+int send_export(void *self, STORAGED_VOL, const char *stream_format, const char *snap, bool with_snapshots, int fd,
+                STORAGED_ERR)
+{
+        const struct storaged_difference_spec spec = { sizeof(spec), stream_format, NULL, snap, with_snapshots };
+
+        return send_export_difference(self, vol, &spec, fd, err);
+}
+
+static int receive(Zfs *z, STORAGED_VOL, const char *name, int fd, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        int r = run_stream(z,
+                           ZFS_ARGS("zfs", "receive", "-u", "-xmountpoint", "-xsharenfs", "-xsharesmb", "-xencryption",
+                                    ZFS_FULL(z, name)),
+                           fd, -1, err);
+
+        r = r ?: zfs_read_family(z, name, &family, err) ?: family_check_childless(&family, err);
+        if (r == 0 && family.items->is_filesystem != zfs_is_subvol(vol))
+                return error_set(err, -EINVAL, "the stream does not contain a volume of format %s", vol->format);
+        VEC_EACH (d, &family)
+                if (r == 0 && d->snapshot && str_skip(d->snapshot, ZFS_TEMPORARY))
+                        r = ZFS_RUN(z, err, "destroy", d->full);
+        return r;
+}
+
+static int receive_new(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
+{
+        return receive(z, vol, z->temporary, fd, err);
+}
+
+static int receive_difference(Zfs *z, STORAGED_VOL, const char *base, int fd, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        uint64_t written = 0;
+        int r = zfs_find_to_change(z, vol, base, &family, err);
+
+        r = r ?: family_check_latest(&family, family_find_snapshot(&family, base), err);
+        r = r ?: z->access->withdraw(z, family.items, err);
+        if (r < 0)
+                return r;
+        r = zfs_get_number(z, family.items->full, "written", &written, err);
+        if (written > 0)
+                r = error_set(err, -EBUSY, "%s has changed since snapshot '%s': roll it back first", family.items->full,
+                              base);
+        return zfs_put_back(z, family.items, 0, r ?: receive(z, vol, vol->name, fd, err), err);
+}
+
+int send_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR)
+{
+        if (!str_eq(spec->stream_format, "zfs"))
+                return zfs_import(self, spec, vol, fd, ret_volname, err);
+        if (!spec->base)
+                return zfs_import_with(self, receive_new, spec, vol, fd, ret_volname, err);
+        (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", vol->volname);
+        return receive_difference(self, vol, spec->base, fd, err);
+}
