@@ -32,6 +32,13 @@ test('grow, shrink and convert the volume group', async ({ page }) => {
   await page.goto('/storage');
   await open(page, 'ibm', 'Grow or shrink');
   await page.getByRole('heading', { name: 'Volume groups' }).waitFor();
+  const conf = '/etc/pve/nodes/n2/qemu-server/140.conf';
+  await on(2, `mkdir -p $(dirname ${conf}) && echo scsi0: /dev/mapper/*b00002 > ${conf}`);
+  await open(page, 'ibm', 'Grow');
+  await send(page, { LUN: 'b00002' });
+  await see(dialog(page).getByRole('alert'), 'is scsi0 of guest 140');
+  await close(page);
+  await on(2, `rm ${conf}`);
   await act(page, 'ibm', 'Grow', { LUN: 'b00002' });
   expect(await group('pv_count')).toBe('2');
   await link(page, '…b00002').waitFor();

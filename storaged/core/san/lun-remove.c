@@ -23,6 +23,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/links.h"
+#include "core/san/lun-guests.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
 #include "wire/json-rows.h"
@@ -428,7 +429,7 @@ static int begin(Job *j, LunJob *l, struct storaged_error *err)
         int r = lun_job_read(j, l, &matrix, &lun, err);
 
         if (r >= 0)
-                r = check(l, matrix, lun, err);
+                r = check(l, matrix, lun, err) ?: job_lun_check_guests(j, lun, LUN_TAKEN, err);
         if (r < 0)
                 return r;
         if (journal_new(l, lun) < 0)

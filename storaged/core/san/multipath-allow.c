@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "core/nodes/everywhere.h"
 #include "core/san/lun-cluster.h"
+#include "core/san/lun-guests.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
 #include "core/san/multipath-text.h"
@@ -92,6 +93,16 @@ static int write_text(Core *c, void *data, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "can't change %s: %s", a->path, fs_strerror(r)) : 0;
 }
 
+static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
+{
+        AUTO_JSON *matrix = NULL;
+        int r = a->alias ? job_luns(j, a->wwid, 0, &matrix, err) : 0;
+        json_object *lun = matrix ? luns_find_in(matrix, a->wwid) : NULL;
+
+        return r < 0 || str_eq(json_get_string(lun, "name"), a->alias) ? r
+                                                                       : job_lun_check_guests(j, lun, LUN_RENAMED, err);
+}
+
 static int change(Job *j, Allow *a, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;
@@ -162,7 +173,7 @@ static json_object *find_seers(Job *j, Allow *a)
 static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Allow *a = data;
-        int r = change(j, a, err);
+        int r = check_alias(j, a, err) ?: change(j, a, err);
 
         if (r < 0)
                 return r;

@@ -5,6 +5,7 @@
 #include "core/config/config.h"
 #include "core/pve/host.h"
 #include "core/san/lun-cluster.h"
+#include "core/san/lun-guests.h"
 #include "core/san/lun.h"
 #include "core/san/setup.h"
 #include "core/san/vg.h"
@@ -73,6 +74,7 @@ static int check_node(json_object *plan, json_object *matrix, json_object *node,
 static int check_lun(Job *j, json_object *plan, json_object *verdict, struct storaged_error *err)
 {
         const char *wwid = json_get_string(plan, "wwid");
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf unused = STRBUF_INIT;
         AUTO_JSON *matrix = NULL;
         json_object *node;
@@ -83,6 +85,9 @@ static int check_lun(Job *j, json_object *plan, json_object *verdict, struct sto
                 json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */
                 r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
         }
+        /* Before any advice to erase it. A node that does not answer is refused below. */
+        if (r >= 0 && job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
+                dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; r >= 0 && (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
                 if (check_node(plan, matrix, node, verdict) < 0)
                         return error_set(err, -ENOMEM, "out of memory");

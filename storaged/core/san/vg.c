@@ -18,6 +18,7 @@
 #include "core/pve/host.h"
 #include "core/san/host-id.h"
 #include "core/san/lun-cluster.h"
+#include "core/san/lun-guests.h"
 #include "core/san/lun.h"
 #include "core/storage/action.h"
 #include "core/storage/call-lock.h"
@@ -90,6 +91,9 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
                                  reasons.data);
         if (ret_is_open && *ret_is_open)
                 return 0;
+        r = job_lun_check_guests(j, luns_find_in(matrix, v->wwid), LUN_TAKEN, err);
+        if (r < 0)
+                return r;
         if (take_devices(v, luns_find_in(matrix, v->wwid)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (!v->devices[0])

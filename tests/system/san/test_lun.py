@@ -15,6 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
 from harness import DaemonTest, main, wait_until
+from qemuguest import write_conf
 from recorded import DATA, FIRST, plant
 
 
@@ -75,6 +76,16 @@ class Recorded(DaemonTest):
         self.refused(self.d.request("POST", "/cluster/lun-setups", {"wwid": FIRST, "vgname": "a b", "storage": "ibm"}), 400, "vgname")
         self.refused(self.d.request("POST", "/cluster/lun-setups", {"wwid": FIRST, "vgname": "ibm", "force": 1}), 400, "wipe-signature")
         self.assertEqual(self.d.get("/cluster/lun-setups"), [])
+
+    def test_a_stopped_guest_keeps_its_lun(self):
+        self.begin()
+        lun, refusal = self.lun(), "is scsi0 of guest 140"
+        for disk in (f"/dev/disk/by-id/wwn-0x{FIRST[1:]}", f"/dev/disk/by-id/dm-uuid-mpath-{FIRST}", f"/dev/disk/by-id/scsi-{FIRST}-part1",
+                     f"/dev/{lun['paths'][0]['dev']}", f"san:0.0.1.scsi-{FIRST}", lun["device"]):
+            write_conf(self.d, 140, f"scsi0: {disk}\n")
+            self.assertIn(refusal, self.removal(), disk)
+        self.assertIn(refusal, self.d.pvesm("lun", "allow", FIRST, "--alias", "other", check=False).err)
+        self.assertIn(refusal, str(self.d.post("/cluster/lun-setups", wwid=FIRST, vgname="ibm", dry_run=1)))
 
     def test_recorded_inventory_is_reported(self):
         self.begin()

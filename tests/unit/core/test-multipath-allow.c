@@ -86,7 +86,7 @@ static void allow_lun(void **state)
         wwid = "3600b"; /* it is allowed already */
         run(APPLIED SEEN, BEFORE, "{\"wwid\":\"3600b\",\"seen\":[]");
         alias = "data";
-        run("n1 config-check config=wwid: 3600b|\talias data||\n" APPLIED SEEN, "wwid: 3600b\n\talias data\n\n",
+        run(SEEN "n1 config-check config=wwid: 3600b|\talias data||\n" APPLIED SEEN, "wwid: 3600b\n\talias data\n\n",
             "{\"wwid\":\"3600b\"");
 }
 

@@ -8,6 +8,7 @@
  * The test includes cmocka before this.
  */
 #include "api/http/server.h"
+#include "core/guest/inventory.h"
 #include "core/nodes/links.h"
 #include "core/san/lun.h"
 #include "core/storage/storage.h"
@@ -106,6 +107,14 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
                 strlist_deinit(&args);
         nodes_act(2, strrchr(action, '/') ? strrchr(action, '/') + 1 : action, &args,
                   (PlayedCall) { fn, NULL, userdata });
+        return 0;
+}
+
+/* There are no guests. */
+int __wrap_job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
+int __wrap_job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        (void) j, (void) q, (void) ret, (void) err;
         return 0;
 }
 

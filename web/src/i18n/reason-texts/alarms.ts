@@ -116,6 +116,27 @@ export const alarms: ReasonTexts = {
     '请为客户机改用其克隆，或将客户机标记为模板',
     'дайте машині його клон або позначте машину як шаблон',
   ],
+  LINK_DOWN: [
+    "Knoten '{node}' ist über Cluster-Link {count} nicht erreichbar",
+    "无法通过集群链路 {count} 访问节点 '{node}'",
+    "вузол '{node}' недосяжний каналом кластера {count}",
+  ],
+  DO_CHECK_LINK: [
+    'Kabel, Switches und Firewalls dieses Netzes prüfen',
+    '请检查该网络的线缆、交换机和防火墙',
+    'перевірте кабелі, комутатори й брандмауери цієї мережі',
+  ],
+  QDEVICE_DOWN: ['das Quorum-Gerät ist nicht verbunden', '仲裁设备未连接', 'пристрій кворуму не під’єднано'],
+  DO_CHECK_QDEVICE: [
+    'corosync-qdevice auf diesem Knoten, corosync-qnetd auf seinem Server und TCP-Port 5403 prüfen',
+    '请检查本节点的 corosync-qdevice、其服务器上的 corosync-qnetd 以及 TCP 端口 5403',
+    'перевірте corosync-qdevice на цьому вузлі, corosync-qnetd на його сервері та TCP-порт 5403',
+  ],
+  LUN_OF_GUEST: [
+    'LUN {wwid} ist {text} von Gast {value} auf Knoten {node}: zuerst aus dem Gast entfernen',
+    'LUN {wwid} 是节点 {node} 上客户机 {value} 的 {text}：请先从客户机中移除',
+    'LUN {wwid} є {text} машини {value} на вузлі {node}: спершу вилучіть його з машини',
+  ],
   CERTIFICATE_EXPIRES: [
     "das {name}-Zertifikat von '{node}' läuft am {text} ab",
     "节点 '{node}' 的 {name} 证书将于 {text} 过期",

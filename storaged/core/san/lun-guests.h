@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Guests that have a LUN itself as a disk. While they are stopped, only their configurations show that. */
+#include "core/job/job.h"
+
+enum lun_change {
+        LUN_TAKEN,   /* it is overwritten or removed */
+        LUN_RENAMED, /* its map gets another name */
+};
+
+/* -EBUSY if the change would take a disk from a guest. `lun`: a row of job_luns(), or NULL. */
+int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err);
