@@ -235,6 +235,7 @@ const DoctorCheck doctor_checks[] = {
         { "certificate", check_certificate },
         { "name", check_node_name },
         { "fencing", check_quorum_rules },
+        { "links", check_links },
         { "locks", check_locks },
         { "leases", check_leases },
         { "migrations", check_tickets },

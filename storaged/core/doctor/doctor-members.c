@@ -3,8 +3,11 @@
 #include "cluster/membership.h"
 #include "core/doctor/doctor.h"
 #include "core/fencing/cutoff.h"
+#include "core/members/command.h"
+#include "core/members/conf.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "wire/json-rows.h"
 
 void check_quorum_rules(Doctor *d)
 {
@@ -16,6 +19,51 @@ void check_quorum_rules(Doctor *d)
                            "with %s both sides of a split can have quorum: a lost node must be fenced by hand before "
                            "its volumes can be taken over",
                            option);
+}
+
+static int report_links(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *ends = NULL;
+        int r = command_link_list.run(d->job, NULL, &ends, err);
+
+        JSON_EACH (end, ends) {
+                const Member *m = membership_find(d->core->members, json_get_string(end, "node") ?: "");
+
+                if (m && m->is_online && !json_get_bool(end, "connected", true))
+                        doctor_row(d, "warning", "LINK_DOWN", m->name,
+                                   "check the cables, switches and firewalls of that network",
+                                   "node '%s' can't be reached on cluster link %u", m->name,
+                                   (unsigned) json_get_uint(end, "link", 0));
+        }
+        return r;
+}
+
+static int report_device(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *status = NULL;
+        int r = command_qdevice_status.run(d->job, NULL, &status, err);
+
+        if (r >= 0 && !str_eq(json_get_string(status, "State"), "Connected"))
+                doctor_row(d, "warning", "QDEVICE_DOWN", NULL,
+                           "check corosync-qdevice on this node, corosync-qnetd on its server, and TCP port 5403",
+                           "the quorum device is not connected");
+        return r;
+}
+
+/* Other checks report a Corosync or a cluster directory that fails. */
+void check_links(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *conf = NULL;
+        unsigned n_links = 0;
+
+        if (!membership_is_cluster(d->core->members) || !membership_is_settled(d->core->members) ||
+            job_conf_read_if_any(d->job, &conf, &why) < 0)
+                return;
+        for (unsigned link = 0; link < COROCONF_LINKS; link++)
+                n_links += coroconf_has_link(conf, link);
+        if ((n_links > 1 && report_links(d, &why) < 0) || (coroconf_get_device(conf) && report_device(d, &why) < 0))
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
 }
 
 void check_node_name(Doctor *d)

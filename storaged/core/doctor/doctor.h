@@ -72,6 +72,8 @@ void check_config(Doctor *d);
 void check_node_name(Doctor *d);
 void check_reservations(Doctor *d);
 void check_quorum_rules(Doctor *d);
+/* The spare links of Corosync, and the quorum device: they fail without any other sign. */
+void check_links(Doctor *d);
 
 /* doctor-problems.c: the rows of this node */
 void doctor_examine(Doctor *d);
