@@ -56,9 +56,19 @@ test('pools are created, changed and removed, but not one in use', async ({ page
   expect(await control('pools')).toMatchObject({ fast: ['rbd'] });
 
   await choose(button(page, 'Actions for fast'), 'Edit');
+  const minimum = field(dialog, 'Copies needed for writing');
+  expect(await button(dialog, 'Change fast').isDisabled()).toBe(true);
   await field(dialog, 'Copies').fill('2');
+  await minimum.fill('2');
+  await see(dialog, 'More than 1 would stop its guests');
+  expect(await button(dialog, 'Change fast').isDisabled()).toBe(true);
+  await minimum.fill('1');
   await button(dialog, 'Change fast').click();
   await see(rowWith(page, 'fast'), /^2$/);
+  await choose(button(page, 'Actions for fast'), 'Edit');
+  await minimum.fill('2');
+  await field(dialog, 'Type fast to confirm').press('Escape');
+  await gone(dialog);
 
   await remove('fast');
   await gone(dialog);

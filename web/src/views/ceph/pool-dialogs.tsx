@@ -4,6 +4,7 @@ import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { SelectField, TextField } from '../../parts/field';
+import { m } from '../../parts/manage/texts';
 import { Checkbox } from '../../pf';
 import { CEPH } from './sources';
 import { t } from './texts';
@@ -90,13 +91,19 @@ export function CreatePoolButton({ storage, variant }: { storage?: string; varia
 export function EditPool({ pool, storage, onClose }: Props & { pool: Pool }) {
   const [size, setSize] = useState(String(pool.size));
   const [minimum, setMinimum] = useState(String(pool.min_size));
+  // With a new size, Ceph would choose the minimum itself.
   const params = { storage, size: size === String(pool.size) ? undefined : size, min_size: minimum };
+  const isRaised = Number(minimum) > pool.min_size;
+  // The new copies do not exist yet.
+  const refusal = Number(minimum) > pool.size ? t('copiesFirst', { n: pool.size }) : undefined;
   const title = t('change', { pool: pool.pool_name });
   return (
     <Dialog
       title={title}
       verb={title}
       onClose={onClose}
+      obstacle={!params.size && minimum === String(pool.min_size) ? m('unchanged') : refusal}
+      typeToConfirm={isRaised && !refusal ? pool.pool_name : undefined}
       danger={Number(size) < pool.size || Number(minimum) < pool.min_size}
       command={command('set', pool.pool_name, params)}
       run={() => finished(request('PUT', poolRoute(pool.pool_name), params))}
@@ -114,6 +121,8 @@ export function EditPool({ pool, storage, onClose }: Props & { pool: Pool }) {
       <TextField
         name="min_size"
         label={t('minimum')}
+        help={t('minimumHelp')}
+        error={refusal}
         inputMode="numeric"
         value={minimum}
         onChange={setMinimum}

@@ -131,6 +131,18 @@ export const t = catalogue({
   ],
   free: ['Free', 'Frei', '可用', 'Вільно'],
   erasure: ['erasure coded', 'Erasure Coding', '纠删码', 'надлишкове кодування'],
+  minimumHelp: [
+    'All guests of the pool stop while fewer copies exist, for example while a host is down.',
+    'Alle Gäste des Pools stehen, solange es weniger Kopien gibt, etwa wenn ein Host ausfällt.',
+    '副本少于此数时（例如某主机宕机），该存储池的所有客户机都会停顿。',
+    'Усі машини пулу стоять, доки копій менше, наприклад коли хост не працює.',
+  ],
+  copiesFirst: [
+    'More than {n} would stop its guests. Add the copies first, and wait until Ceph has made them.',
+    'Mehr als {n} würde seine Gäste anhalten. Erhöhen Sie zuerst die Kopien und warten Sie, bis Ceph sie angelegt hat.',
+    '超过 {n} 会使其客户机停顿。请先增加副本数，并等待 Ceph 复制完成。',
+    'Більше ніж {n} зупинить його машини. Спершу додайте копії та дочекайтеся, поки Ceph їх створить.',
+  ],
   minimum: [
     'Copies needed for writing',
     'Zum Schreiben nötige Kopien',

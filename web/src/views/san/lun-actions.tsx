@@ -7,6 +7,7 @@ import type { Action } from '../../parts/actions';
 import { Dialog } from '../../parts/dialog';
 import { ErrorNote } from '../../parts/feedback';
 import { TextField } from '../../parts/field';
+import { m } from '../../parts/manage/texts';
 import { hasAlias, isFree, lunName, wwidEnd } from './model';
 import { lunRoute, MODIFY } from './queries';
 import { tellContent } from './sentences';
@@ -36,6 +37,7 @@ function Rename({ lun, onClose }: DialogProps) {
     <Dialog
       title={title}
       verb={title}
+      obstacle={['', lunName(lun)].includes(alias) ? m('unchanged') : undefined}
       run={() => allow(lun.wwid, alias)}
       onClose={onClose}
       command={['pvesm', 'lun', 'allow', lun.wwid, '--alias', alias]}
