@@ -160,6 +160,7 @@ test("the doctor's findings join the first page, which does not wait for them", 
   await control('write_conf', 120, 'scsi0: fast:120/vm-120-disk-0.raw\n');
   await page.route('**/cluster/doctor*', async (route) => {
     await see(row(page, 'fast'), /^Active/);
+    await see(page, 'Checks are still running');
     await route.continue();
   });
   await page.goto('/storage');

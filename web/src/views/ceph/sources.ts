@@ -1,6 +1,6 @@
 // Which Ceph clusters there are: that of the node's ceph.conf, and those that storages name by their monitors.
 import { useApi } from '../../api';
-import type { Options } from '../../api/queries';
+import { apiQuery, type Options } from '../../api/queries';
 import type { Definition, Health } from './types';
 
 export const CEPH = '/nodes/localhost/ceph';
@@ -38,7 +38,12 @@ export const chooseSource = (sources: Source[], wanted: string) =>
 
 export const useSources = () => sourcesOf(useApi<Definition[]>('/storage').data ?? []);
 
+const HEALTH = `${CEPH}/health`;
+const healthParams = (source?: Source) => ({ storage: source?.storage, affects: true });
+
+export const healthQuery = (source: Source) => apiQuery<Health>(HEALTH, healthParams(source));
+
 export const useHealth = (source: Source | undefined, options?: Options<Health>) =>
-  useApi<Health>(source && `${CEPH}/health`, { storage: source?.storage, affects: true }, options);
+  useApi<Health>(source && HEALTH, healthParams(source), options);
 
 export const severityState = (severity: string) => (severity === 'HEALTH_ERR' ? 'failed' : 'warning');

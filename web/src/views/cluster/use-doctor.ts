@@ -1,4 +1,4 @@
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { useIsFetching, useQuery } from '@tanstack/react-query';
 import { request, useApi, useCluster, type ApiError } from '../../api';
 import { type Options, queryClient } from '../../api/queries';
 import { isProblem } from '../problems/model';
@@ -7,6 +7,10 @@ import type { Finding } from './types';
 
 const RECHECK_MS = 30_000;
 export const ROUND_MS = 60_000;
+const SOON_MS = 1000;
+
+/** By route: what was known when the last run began, and how long to rest after it. */
+const lastRuns = new Map<string, { signs: string; restMs: number }>();
 
 /** The doctor lists all volumes, too, and would slow down the list that the user waits for. */
 async function volumesListed() {
@@ -21,6 +25,7 @@ async function volumesListed() {
 /**
  * The doctor tries every storage, which itself causes events. So it is not asked after each event,
  * but when a node or a storage gets into trouble or out of it, and regularly: more often while it finds a problem.
+ * A run is never aborted, since the nodes would go on with it. The slower they are, the longer they rest.
  */
 export function useDoctor(route: string, enabled = true, options?: Options<Finding[]>) {
   const { nodes } = useCluster();
@@ -29,14 +34,28 @@ export function useDoctor(route: string, enabled = true, options?: Options<Findi
     ?.filter((row) => row.reason ?? row.node_reason ?? row.state === 'disabled')
     .map((row) => [row.node, row.storage, row.state]);
   const listed = useApi<Finding[]>('/cluster/problems').data?.map(({ code }) => code);
+  const signs = JSON.stringify([nodes.map(({ online }) => online), troubled, [...new Set(listed)].sort()]);
   return useQuery<Finding[], ApiError>({
-    queryKey: ['doctor', route, nodes.map(({ online }) => online), troubled, [...new Set(listed)].sort()],
-    queryFn: ({ signal }) => volumesListed().then(() => request('GET', route, {}, signal)),
+    queryKey: ['doctor', route],
+    async queryFn() {
+      await volumesListed();
+      const begun = Date.now();
+      return request<Finding[]>('GET', route).finally(() =>
+        lastRuns.set(route, { signs, restMs: Math.min(SOON_MS + 3 * (Date.now() - begun), RECHECK_MS) }),
+      );
+    },
     enabled: enabled && nodes.length > 0 && storages.isFetched,
-    placeholderData: keepPreviousData,
     refetchOnWindowFocus: false,
-    refetchInterval: ({ state }) => (state.error || state.data?.some(isProblem) ? RECHECK_MS : ROUND_MS),
+    refetchInterval({ state }) {
+      const last = lastRuns.get(route);
+      if (last && last.signs !== signs) return last.restMs;
+      return state.error || state.data?.some(isProblem) ? RECHECK_MS : ROUND_MS;
+    },
     gcTime: 0,
     ...options,
   });
 }
+
+/** Until its first answer, a list without problems proves nothing. */
+export const useIsFirstCheck = () =>
+  useIsFetching({ queryKey: ['doctor'], predicate: ({ state }) => !state.data }) > 0;

@@ -132,7 +132,7 @@ export function DrainPage() {
       >
         <span role="status">
           {state === 'open' ? (
-            t('open')
+            query.data && t('open')
           ) : (
             <StateText state={STATES[state]} why={reasonText(query.data?.error)}>
               {t(state, { id })}

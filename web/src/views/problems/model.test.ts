@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
+import { ApiError } from '../../api/client';
 import type { Alarm, Problem, StorageStatus } from '../../api/types';
+import type { Health } from '../ceph/types';
 import { groupStorages } from '../storages/model';
-import { listTroubles } from './model';
+import { withCeph } from './ceph';
+import { listTroubles, troublesOfDoctor } from './model';
 
 const problem = (code: string, more: Partial<Problem>): Problem => ({
   code,
@@ -58,4 +61,28 @@ test("a problem that a storage's status lacks is listed before its alarm", () =>
     problem('THIN_DISK_STUCK', { check: 'thin disks', storage: 'ibm', object: 'ibm', alarm }),
   );
   expect(listTroubles(ibm({}), stuck, [])).toMatchObject([{ storage: 'ibm' }, { storage: 'ibm' }]);
+});
+
+test('each Ceph cluster is listed, also if its health cannot be read', () => {
+  const health = {
+    checks: [{ code: 'OSD_DOWN', severity: 'HEALTH_WARN', summary: '1 osds down' }],
+  } as Health;
+  const error = new ApiError(500, 'no answer');
+  const clusters = [
+    { storages: [], error },
+    ...['a', 'b'].map((id) => ({ storage: id, storages: [id], health })),
+    { storage: 'c', storages: ['c'], error },
+  ];
+  expect(clusters.reduce(withCeph, []).map(({ title }) => title)).toEqual([
+    'Ceph (a): 1 osds down',
+    'Ceph (b): 1 osds down',
+    'The health of Ceph is not known for c',
+  ]);
+});
+
+test('a stopped drain belongs to its storage, and leads to its page', () => {
+  const stopped = problem('WORK_STOPPED', { object: 'old', action: 'to undo: pvesm undrain old' });
+  expect(troublesOfDoctor([stopped], [])).toMatchObject([
+    { storage: 'old', action: { to: '/storage/old/drain' } },
+  ]);
 });

@@ -45,7 +45,18 @@ const grouped = (problems: Problem[], keyOf: (problem: Problem) => unknown[]) =>
 const nodesOf = (reports: { node?: string }[]) => few(unique(reports.flatMap(({ node }) => node ?? [])));
 const seeWhy = (to: string) => ({ label: storagesText('seeWhy'), to });
 
-function actionOf({ code, storage, lun, member, node }: Problem): Trouble['action'] {
+export const onPage = (place: string, name: string, to = place) => ({
+  places: [place],
+  reports: [],
+  action: { label: t('open', { name }), to },
+});
+
+const isStoppedDrain = ({ code, action }: Pick<Problem, 'code' | 'action'>) =>
+  code === 'WORK_STOPPED' && !!action?.includes(' undrain ');
+
+function actionOf({ code, storage, lun, member, node, object = '', action }: Problem): Trouble['action'] {
+  if (code === 'LINK_DOWN') return seeWhy('/cluster/links');
+  if (isStoppedDrain({ code, action })) return seeWhy(`${storageAddress(object)}/drain`);
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
   if (code === 'GUEST_PAUSED') return { label: t('open', { name: frameText('guests') }), to: '/guests' };
   if (code === 'TARGET_FAILED') return seeWhy('/notifications');
@@ -65,8 +76,9 @@ function troubleOf([key, reports]: [string, Reports]): Trouble {
     storage,
     state: worst.severity === 'error' ? 'failed' : 'warning',
     title: reasonText(worst.summary, worst.summary_msg),
-    detail:
-      action && !ADVICE_FOR_TERMINALS.test(action_msg?.code ?? '')
+    detail: isStoppedDrain(worst)
+      ? t('stillClosed')
+      : action && !ADVICE_FOR_TERMINALS.test(action_msg?.code ?? '')
         ? sentences(capitalized(reasonText(action, action_msg))).replaceAll('`', '')
         : undefined,
     since: worst.since,
@@ -169,6 +181,7 @@ function troubleOfCluster(group: [string, Reports]): Trouble {
 /** An alarm outlasts its problem by a round, and the node that raised it may be gone. */
 const troubleOfAlarm = (alarm: Alarm): Trouble => ({
   key: alarm.id,
+  storage: /^(storage-|health-check|thin-disk)/.test(alarm.code) ? alarm.object : undefined,
   state: alarm.severity === 'error' ? 'failed' : 'warning',
   title: t('alarm', { summary: reasonText(alarm.summary, alarm.summary_msg) }),
   detail: t('alarmEnds', { nodes: few(alarm.nodes) }),
@@ -227,16 +240,19 @@ function isRepeated({ alarm, code, object }: Problem, troubles: Trouble[]): bool
   return troubles.some(({ key, state, storage, reports }) => {
     const isAbout = (report: Problem) => !object || [storage, ...subjectsOf(report)].includes(object);
     if (isConsequence && object && state === 'failed') return storage === object || reports.some(isAbout);
-    return key === code || reports.some((report) => report.code === code && isAbout(report));
+    return (
+      (key.startsWith(`${code}/`) && reports.length === 0) ||
+      reports.some((report) => report.code === code && isAbout(report))
+    );
   });
 }
 
 /** A finding about a guest names its storage only as a part of the volume's ID. */
-const storageOf = ({ storage, check, code, object, summary }: Problem) =>
+const storageOf = ({ storage, check, code, object, summary, action }: Problem) =>
   storage ??
   (code.startsWith('GUEST_')
     ? /'([\w.-]+):/.exec(summary)?.[1]
-    : ['storage', 'identity'].includes(check)
+    : ['storage', 'identity'].includes(check) || isStoppedDrain({ code, action })
       ? object
       : undefined);
 

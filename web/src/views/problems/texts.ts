@@ -21,6 +21,18 @@ export const t = catalogue({
     '{name} 已禁用，但仍有客户机的卷在其上',
     '{name} вимкнено, але машини мають там томи',
   ],
+  stillClosed: [
+    'It takes no new volumes until you cancel the drain.',
+    'Er nimmt keine neuen Volumes an, bis Sie das Räumen abbrechen.',
+    '取消迁空之前，它不接受新卷。',
+    'Воно не приймає нових томів, доки ви не скасуєте звільнення.',
+  ],
+  cephUnread: [
+    'The health of Ceph is not known for {storages}',
+    'Der Zustand von Ceph ist für {storages} nicht bekannt',
+    '{storages} 的 Ceph 健康状况未知',
+    'Стан Ceph для {storages} невідомий',
+  ],
   unread: [
     'The list of problems may be incomplete',
     'Die Liste der Probleme ist vielleicht unvollständig',

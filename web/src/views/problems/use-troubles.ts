@@ -4,27 +4,28 @@ import { type ApiError, path, useApi } from '../../api';
 import { usePermissions } from '../../api/obstacle';
 import { hasPrivilege } from '../../api/permissions';
 import { apiQuery } from '../../api/queries';
-import type { Alarm, Problem, StorageGuests } from '../../api/types';
+import type { Alarm, Definition, Problem, StorageGuests } from '../../api/types';
 import type { Attention } from '../../frame/places';
-import { severityState, useHealth, useSources } from '../ceph/sources';
-import type { Health } from '../ceph/types';
+import { healthQuery, sourcesOf } from '../ceph/sources';
 import { ROUND_MS, useDoctor } from '../cluster/use-doctor';
 import { cellsOf, isBad, worstOf } from '../san/model';
 import { useSan } from '../san/queries';
 import type { San } from '../san/types';
 import type { Storage } from '../storages/model';
 import { useStorages } from '../storages/use-storages';
-import { listTroubles, type Trouble, troublesOfDisabled, troublesOfDoctor, worstFirst } from './model';
+import { withCeph } from './ceph';
+import {
+  listTroubles,
+  onPage,
+  type Trouble,
+  troublesOfDisabled,
+  troublesOfDoctor,
+  worstFirst,
+} from './model';
 import { t } from './texts';
 
 /** Not each problem comes with an event. */
 const POLLED = { refetchInterval: 15_000 };
-
-const onPage = (to: string, name: string) => ({
-  places: [to],
-  reports: [],
-  action: { label: t('open', { name }), to },
-});
 
 /** No single node can tell that the others see more of a LUN. */
 function withSan(troubles: Trouble[], san?: San): Trouble[] {
@@ -33,28 +34,6 @@ function withSan(troubles: Trouble[], san?: San): Trouble[] {
   return n
     ? [...troubles, { key: 'san', state: 'warning', title: t('lunsDiffer', { n }), ...onPage('/san', 'SAN') }]
     : troubles;
-}
-
-/** The nodes report only the checks that concern a storage. */
-function withCeph(troubles: Trouble[], health?: Health): Trouble[] {
-  const checks = health?.checks.filter(({ muted }) => !muted) ?? [];
-  const effects = checks.map(({ code }) => troubles.find(({ reports }) => reports[0]?.code === code));
-  const page = onPage('/ceph', 'Ceph');
-  return [
-    ...troubles.map((trouble) =>
-      effects.includes(trouble)
-        ? { ...trouble, ...page, reports: trouble.reports, detail: undefined }
-        : trouble,
-    ),
-    ...checks
-      .filter((_, index) => !effects[index])
-      .map(({ code, severity, summary }): Trouble => ({
-        key: code,
-        state: severityState(severity),
-        title: `Ceph: ${summary}`,
-        ...page,
-      })),
-  ];
 }
 
 /** A list that can't be read must not look like an empty one. The frame tells of a lost connection. */
@@ -85,6 +64,21 @@ function useDisabledInUse(storages: Storage[] = []): Trouble[] {
   });
 }
 
+function useCephClusters() {
+  const sources = sourcesOf(useApi<Definition[]>('/storage').data?.filter(({ disable }) => !disable) ?? []);
+  return useQueries({
+    queries: sources.map((source) => ({
+      ...healthQuery(source),
+      // Most nodes without a Ceph storage have no Ceph.
+      refetchInterval: ({ state }: { state: { data?: unknown } }) =>
+        (source.storages.length > 0 || !!state.data) && ROUND_MS,
+      retryOnMount: false,
+    })),
+    combine: (answers) =>
+      sources.map((source, at) => ({ ...source, health: answers[at]?.data, error: answers[at]?.error })),
+  });
+}
+
 export function useTroubles(): Trouble[] {
   const { storages } = useStorages();
   const { data: problems, error } = useApi<Problem[]>('/cluster/problems', {}, POLLED);
@@ -98,21 +92,18 @@ export function useTroubles(): Trouble[] {
   });
   const disabled = useDisabledInUse(mayAsk('Datastore.Allocate', '/storage') ? storages : []);
   const san = useSan().data;
-  const sources = useSources();
-  const health = useHealth(sources.find((source) => source.storages.length > 0) ?? sources[0], {
-    refetchInterval: ({ state }) => !!state.data && 60_000,
-  }).data;
+  const clusters = useCephClusters();
   return useMemo(() => {
     if (!storages || !(problems ?? error)) return worstFirst(listTroubles(storages ?? [], [], []));
     const listed = listTroubles(storages, problems ?? [], alarms ?? []);
-    const known = withCeph(withSan(listed, san), health);
+    const known = clusters.reduce(withCeph, withSan(listed, san));
     return worstFirst([
       ...unread(error ?? alarmError ?? doctorError),
       ...known,
       ...disabled,
       ...troublesOfDoctor(findings ?? [], known),
     ]);
-  }, [storages, problems, error, alarms, alarmError, san, health, findings, doctorError, disabled]);
+  }, [storages, problems, error, alarms, alarmError, san, clusters, findings, doctorError, disabled]);
 }
 
 /** The count beside a view. The first page lists all problems, so it has no `place`. */

@@ -13,6 +13,7 @@ import { Space } from '../../parts/space';
 import { Marks, Named, StateText } from '../../parts/state';
 import { Since } from '../../parts/time';
 import { PageSection } from '../../pf';
+import { useIsFirstCheck } from '../cluster/use-doctor';
 import { Problems } from '../problems/problems';
 import { useTroubles } from '../problems/use-troubles';
 import { useStorageActions } from './actions';
@@ -103,6 +104,7 @@ export function Storages() {
   const [only] = useQueryParam('only');
   const [added] = useQueryParam('added');
   const { accepts } = FILTERS.find(({ value }) => value === only) ?? FILTERS[0];
+  const isChecking = useIsFirstCheck();
   const troubles = useTroubles();
   const troubled = useMemo(() => new Set(troubles.map(({ storage }) => storage)), [troubles]);
   const shown = useMemo(
@@ -122,6 +124,7 @@ export function Storages() {
     <>
       <Head title={word('storage')} actions={<AddMenu />}>
         {storages ? summary(storages) : '\u00a0'}
+        {isChecking && <span>{t('stillChecking')}</span>}
       </Head>
       <PageSection className="brief">
         <QueryError error={error} />

@@ -69,6 +69,12 @@ export const t = catalogue({
     '该处没有已知的客户机使用它。',
     'Жодна відома машина його там не використовує.',
   ],
+  stillChecking: [
+    'Checks are still running…',
+    'Prüfungen laufen noch…',
+    '检查仍在进行…',
+    'Перевірки ще тривають…',
+  ],
   seeWhy: ['See why', 'Ursache ansehen', '查看原因', 'Дізнатися чому'],
 
   sharedTypes: ['Used by several nodes', 'Von mehreren Knoten genutzt', '多节点共用', 'Для кількох вузлів'],
