@@ -118,13 +118,20 @@ test('a lost NFS server affects only its own row', async ({ page }) => {
 });
 
 test('a lost node keeps its last figures, and without quorum nothing can be changed', async ({ page }) => {
+  await control('alloc_on_n2', 999);
   await page.goto('/nodes/n3/local/nodes');
   await see(row(page, 'n3'), '30 %');
   await control('stop_node', 3);
   await see(row(page, 'n3'), /30 of 100 MiB.* ago/);
   await expect.poll(() => button(page, 'Upload').getAttribute('aria-description')).toBe('n3 is offline');
   expect(await button(page, 'Edit').isEnabled()).toBe(true);
+  await page.goto('/storage/images/volumes?q=vm-999');
+  await see(page, 'not known for n3');
+  await button(page, /^Actions for vm-999/).click();
+  await page.getByRole('menuitem', { name: /^Remove.*A guest of n3 may have it/, disabled: true }).waitFor();
   await control('stop_node', 2);
   await see(page, 'No quorum: 1 of 3 nodes');
   expect(await button(page, 'Edit').getAttribute('aria-description')).toBe('No quorum');
+  await page.goto('/nodes/n3');
+  await see(page, 'Without quorum it cannot be fenced');
 });

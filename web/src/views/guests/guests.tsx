@@ -193,7 +193,7 @@ export function GuestsPage() {
             action: { label: node, to: path`/nodes/${node}` },
           }))}
         />
-        <GuestTable guests={guests} />
+        {(guests?.length !== 0 || missing.length === 0) && <GuestTable guests={guests} />}
       </PageSection>
     </>
   );

@@ -103,7 +103,7 @@ export function Nodes() {
             watchdog ? t('armedFor', { n: watchdog }) : <span className="dim">{t('notArmed')}</span>,
         },
         { title: t('agent'), wideOnly: true, cell: agentOf },
-        { title: t('maintenance'), width: 12, wideOnly: true, cell: (row) => <Maintenance row={row} /> },
+        { title: t('maintenance'), width: 12, cell: (row) => <Maintenance row={row} /> },
       ]}
       actions={({ node = '', state }) => [
         ...powerActions(node, deviceOf(node), obstacle({ privilege: 'Sys.Modify' })),

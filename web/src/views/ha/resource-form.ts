@@ -12,6 +12,7 @@ export function useResourceFields(): Field[] {
       name: 'state',
       label: t('requested'),
       options: choices(['started', 'stopped', 'disabled', 'ignored'], requests),
+      help: t('requestedHelp'),
     },
     {
       name: 'group',
@@ -46,7 +47,11 @@ export function useAddResource() {
       },
       { name: 'unit', label: t('unit'), isLocal: true, isRequired: true, when: ({ guest }) => !guest },
       { ...volumesField(), when: ({ guest }) => !guest },
-      ...fields,
+      ...fields.map((field) =>
+        field.name === 'state' && guests.length === 1 && !guests[0]?.running
+          ? { ...field, initial: 'stopped' }
+          : field,
+      ),
     ],
     run: (params, { guest, unit }) =>
       request('POST', '/cluster/ha/resources', { ...params, sid: guest ? `vm:${guest}` : `unit:${unit}` }),

@@ -100,6 +100,12 @@ export const t = catalogue({
   ],
 
   add: ['Put under HA', 'Unter HA stellen', '纳入 HA', 'Взяти під HA'],
+  requestedHelp: [
+    'HA starts the guest or shuts it down at once, to reach this state.',
+    'HA startet den Gast oder fährt ihn sofort herunter, um diesen Zustand zu erreichen.',
+    'HA 会立即启动或关闭客户机以达到此状态。',
+    'HA одразу запустить або вимкне машину, щоб досягти цього стану.',
+  ],
   addHelp: [
     'If its node fails, the guest restarts on another one. HA starts and stops it from now on, so its autostart is turned off.',
     'Fällt sein Knoten aus, startet der Gast auf einem anderen. HA startet und stoppt ihn ab jetzt, daher wird sein Autostart ausgeschaltet.',

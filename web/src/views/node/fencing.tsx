@@ -1,13 +1,15 @@
 import { useState } from 'react';
-import { type ClusterNode, finished, path, request, useApi, useCluster, useObstacle } from '../../api';
+import { type ClusterNode, path, request, useApi, useCluster, useObstacle } from '../../api';
 import type { Schema } from '../../api/types';
+import { t as frameText } from '../../frame/texts';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ActionButton, ActionMenu } from '../../parts/actions';
-import { Dialog } from '../../parts/dialog';
-import { Issues } from '../../parts/issues';
+import { type Issue, Issues } from '../../parts/issues';
+import { FormDialog } from '../../parts/manage';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
+import { useStatusOf } from '../ha/queries';
 import { Holdings } from './holdings';
 import { t } from './texts';
 
@@ -45,42 +47,62 @@ export function FenceButtons({ node: { name: node, online, local } }: { node: Cl
         </ActionButton>
       )}
       {verb && (
-        <Dialog
+        <FormDialog
+          intro={t(`${verb}Help`, { node })}
           title={`${t(`${verb}Node`, { node })}?`}
           verb={t(`${verb}Node`, { node })}
           danger={verb === 'fence'}
           typeToConfirm={verb === 'fence' && online ? node : undefined}
-          run={() => finished(request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`))}
+          run={() => request(verb === 'fence' ? 'POST' : 'DELETE', path`/cluster/fence/${node}`)}
           onClose={() => setVerb(undefined)}
-          command={['pvesm', verb, node]}
-        >
-          <p>{t(`${verb}Help`, { node })}</p>
-        </Dialog>
+          command={[verb, node]}
+        />
       )}
     </>
   );
+}
+
+function NextStep({ node, state }: { node: string; state: string }) {
+  const { quorate } = useCluster();
+  const underHa = useStatusOf('service').data?.filter(
+    (row) => row.node === node && row.request_state === 'started',
+  );
+  const isProvedOff = useStatusOf('lrm').data?.some((row) => row.node === node && row.proof);
+  const advice =
+    state === 'unfenced'
+      ? isProvedOff
+        ? 'nextAfterHa'
+        : 'nextFence'
+      : state === 'fenced'
+        ? 'nextTakeOver'
+        : 'nextFinish';
+  const issues: Issue[] = [
+    {
+      key: node,
+      state: state === 'fenced' ? 'warning' : 'failed',
+      title: state === 'fenced' ? t('isFenced', { node }) : word('nodeIsOffline', { node }),
+      detail: t(quorate ? advice : 'nextQuorum'),
+    },
+  ];
+  if (quorate && underHa?.length)
+    issues.unshift({
+      key: '/ha',
+      state: 'warning',
+      title: t('leftToHa', { names: underHa.map(({ sid }) => sid).join(', ') }),
+      detail: reasonText(underHa[0]?.reason),
+      action: { label: frameText('ha'), to: '/ha' },
+    });
+  return <Issues issues={issues} />;
 }
 
 /** For a node that is offline or fenced: the next step, what it holds, and the proofs. */
 export function Recovery({ node: { name: node, online } }: { node: ClusterNode }) {
   const { state = 'unfenced', storages = [] } = useFence(node) ?? {};
   const proofs = state === 'unfenced' ? [] : storages;
-  const advice = state === 'unfenced' ? 'nextFence' : state === 'fenced' ? 'nextTakeOver' : 'nextFinish';
   if (online && state === 'unfenced') return null;
   return (
     <>
-      {!online && (
-        <Issues
-          issues={[
-            {
-              key: node,
-              state: state === 'fenced' ? 'warning' : 'failed',
-              title: state === 'fenced' ? t('isFenced', { node }) : word('nodeIsOffline', { node }),
-              detail: t(advice),
-            },
-          ]}
-        />
-      )}
+      {!online && <NextStep node={node} state={state} />}
       <Holdings node={node} proofs={proofs} />
       {proofs.length > 0 && (
         <Section title={t('fencing')}>

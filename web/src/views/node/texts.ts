@@ -72,6 +72,24 @@ export const t = catalogue({
     '{node} 已离线并被屏蔽',
     '{node} не в мережі й заблокований',
   ],
+  nextQuorum: [
+    'Without quorum it cannot be fenced. Start it again. If it is switched off for good, lower the expected votes with pvecm expected.',
+    'Ohne Quorum lässt er sich nicht aussperren. Starten Sie ihn wieder. Ist er endgültig aus, senken Sie die erwarteten Stimmen mit pvecm expected.',
+    '没有法定票数就无法屏蔽它。请重新启动它。若它已永久关闭，请用 pvecm expected 降低预期票数。',
+    'Без кворуму його не можна заблокувати. Запустіть його знову. Якщо його вимкнено назавжди, зменште очікувані голоси командою pvecm expected.',
+  ],
+  leftToHa: [
+    "Leave these guests to HA, and don't take their volumes over: {names}",
+    'Diese Gäste HA überlassen und ihre Volumes nicht übernehmen: {names}',
+    '请将这些客户机交给 HA，不要接管其卷：{names}',
+    'Залиште ці машини HA й не перебирайте їхні томи: {names}',
+  ],
+  nextAfterHa: [
+    'HA has made sure that its HA guests no longer run there. Start it again, or fence it to run its other guests elsewhere.',
+    'HA hat sichergestellt, dass seine HA-Gäste dort nicht mehr laufen. Starten Sie ihn wieder, oder sperren Sie ihn aus, um seine übrigen Gäste anderswo zu starten.',
+    'HA 已确认其 HA 客户机不再在该节点运行。请重新启动它，或将其屏蔽以便在别处运行其他客户机。',
+    'HA переконалася, що її машини там більше не працюють. Запустіть вузол знову або заблокуйте його, щоб запустити решту машин деінде.',
+  ],
   nextFence: [
     'It may still write to its volumes. Start it again, or fence it to run its guests elsewhere.',
     'Er schreibt vielleicht noch auf seine Volumes. Starten Sie ihn, oder sperren Sie ihn aus, um seine Gäste anderswo zu starten.',

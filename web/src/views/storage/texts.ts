@@ -294,6 +294,13 @@ export const t = catalogue({
   ],
   'guest-stopped': ['stopped', 'gestoppt', '已停止', 'зупинено'],
   'guest-unknown': ['may run on {node}', 'läuft evtl. auf {node}', '可能运行于 {node}', 'можливо, на {node}'],
+  mayBeUsed: [
+    'A guest of {node} may have it, and that node does not answer',
+    'Ein Gast von {node} könnte es haben, und dieser Knoten antwortet nicht',
+    '{node} 上的客户机可能在使用它，而该节点无响应',
+    'Ним може користуватися машина вузла {node}, а він не відповідає',
+  ],
+  unknownOn: ['not known for {node}', 'für {node} unbekannt', '{node} 上的情况未知', 'невідомо для {node}'],
   stopFirst: [
     'In use by {guest} on {node}: stop it first',
     'Von {guest} auf {node} benutzt: zuerst stoppen',

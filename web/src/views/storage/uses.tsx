@@ -1,6 +1,6 @@
 // Which guests have a volume. All nodes are asked for this, so it arrives apart from the list.
 import { useMemo } from 'react';
-import { useApi } from '../../api';
+import { useApi, useCluster } from '../../api';
 import type { Volume, VolumeUse } from '../../api/types';
 import { word } from '../../i18n/words';
 import { StateText } from '../../parts/state';
@@ -13,7 +13,12 @@ import { t } from './texts';
 const POLL_MS = 10_000;
 
 /** `of` gives the most pressing use first, and undefined while they are not known. */
-export function useUses({ route, isWorking }: Site) {
+export function useUses({ route, isWorking, storage }: Site) {
+  // Only a node itself knows the guests of its libvirt.
+  const away = useCluster().nodes.find(({ name, online }) => {
+    const row = storage.rows.find(({ node }) => node === name);
+    return storage.isShared && row?.state !== 'disabled' && (!online || !!row?.node_reason);
+  })?.name;
   const { data, error } = useApi<VolumeUse[]>(
     `${route}/uses`,
     {},
@@ -27,8 +32,8 @@ export function useUses({ route, isWorking }: Site) {
             ({ volid }) => volid,
           )
         : undefined;
-    return { error, of: ({ volid }: Volume) => byVolume && (byVolume.get(volid) ?? []) };
-  }, [data, error]);
+    return { error, away, of: ({ volid }: Volume) => byVolume && (byVolume.get(volid) ?? []) };
+  }, [data, error, away]);
 }
 
 export type Uses = ReturnType<typeof useUses>;
@@ -60,8 +65,13 @@ export function whyBusy(volume: Volume, uses: Uses): string | undefined {
   return use && t(use.state === 'running' ? 'stopFirst' : 'mayRun', { guest: guestOf(use), node: use.node });
 }
 
+export const whyUnsure = (volume: Volume, { away, of }: Uses) =>
+  away && isDiskContent(volume.content) && !of(volume)?.length ? t('mayBeUsed', { node: away }) : undefined;
+
 export const whyOpen = (volume: Volume, uses: Uses) =>
-  whyBusy(volume, uses) ?? (volume.holders?.[0] && t('isOpen', { node: volume.holders[0].node }));
+  whyBusy(volume, uses) ??
+  (volume.holders?.[0] && t('isOpen', { node: volume.holders[0].node })) ??
+  whyUnsure(volume, uses);
 
 export function whyKept(volume: Volume, uses: Uses): string | undefined {
   const use = uses.of(volume)?.[0];
@@ -90,6 +100,7 @@ export function UseCell({ volume, uses }: { volume: Volume; uses: Uses }) {
   const use = all?.[0];
   const holder = volume.holders?.[0]?.node;
   if (!use && holder) return t('isOpen', { node: holder });
+  if (whyUnsure(volume, uses)) return <span className="dim">{t('unknownOn', { node: uses.away })}</span>;
   if (!all)
     return (
       <span className="dim" title={uses.error?.message}>

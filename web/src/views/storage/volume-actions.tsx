@@ -14,7 +14,7 @@ import { isDiskContent, type Site, supports } from './site';
 import { TakeSnapshot } from './snapshot-dialogs';
 import { t } from './texts';
 import { Reclaim } from './thin';
-import { type Uses, whyBusy, whyKept, whyOpen } from './uses';
+import { type Uses, whyBusy, whyKept, whyOpen, whyUnsure } from './uses';
 import { Clone, type DialogProps, MakeTemplate, Rename, Resize } from './volume-dialogs';
 
 const DISK_ACTIONS = [
@@ -82,7 +82,7 @@ export function useVolumeActions(site: Site, uses: Uses, volumes?: Volume[]) {
       : []),
     {
       label: `${moveText('move')}…`,
-      obstacle: denied ?? markOf(volume),
+      obstacle: denied ?? markOf(volume) ?? whyUnsure(volume, uses),
       run: () => setOpen({ Form: Move, volume }),
     },
     {

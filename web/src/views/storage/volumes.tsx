@@ -59,7 +59,7 @@ function useRows(volumes: Volume[] | undefined, kind: Kind, uses: Uses) {
     [volumes, kind],
   );
   return useMemo(() => {
-    const orphans = new Set(all?.filter((row) => row.orphan && !uses.of(row)?.length));
+    const orphans = new Set(all?.filter((row) => row.orphan && !uses.away && uses.of(row)?.length === 0));
     const rows = all?.filter(
       (row) =>
         (!only || orphans.has(row)) &&
