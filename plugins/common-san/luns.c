@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "common-san/dirs.h"
-#include "common/open-files.h"
 #include "common/stream.h"
 #include "common/sysfs.h"
 #include "common/use.h"
@@ -41,6 +40,7 @@ int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
         char path[64];
 
         (void) snprintf(d->block, sizeof(d->block), "%.31s", dev);
+        memcpy(d->path, d->block, sizeof(d->path));
         (void) snprintf(path, sizeof(path), "block/%s/holders", d->block);
         (void) sysfs_each(t->sys, path, take_map, d);
         (void) snprintf(path, sizeof(path), "block/%s/size", d->block);
@@ -48,7 +48,7 @@ int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks)
         return VEC_PUSH(disks, *d);
 }
 
-static int read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR)
+int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR)
 {
         VEC_EACH (s, sessions) {
                 int r = t->transport->list_disks(t, s, ret);
@@ -72,7 +72,7 @@ static int compare_disks(const void *a, const void *b)
 static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
-        int r = target_list_sessions(t, &sessions, err) ?: read_disks(t, &sessions, ret, err);
+        int r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, ret, err);
         size_t n = 0;
 
         if (r < 0 || ret->n == 0)
@@ -118,7 +118,7 @@ static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
 
 /* --- links */
 
-static int make_link(const Target *t, const Disk *d)
+int luns_make_link(const Target *t, const Disk *d)
 {
         char path[PATH_MAX], temporary[PATH_MAX], old[sizeof(d->link)] = "";
         int r;
@@ -137,11 +137,11 @@ void luns_keep_links(Target *t)
         uint64_t stamp;
 
         (void) luns_list_stamp(t, &stamp, NULL);
-        if (str_eq(target_get(t, "content"), "none") || stamp == t->linked_stamp ||
+        if (t->lun_owner || str_eq(target_get(t, "content"), "none") || stamp == t->linked_stamp ||
             now_usec() < t->linked_usec + RELINK_USEC || read_volumes(t, &disks, NULL) < 0)
                 return;
         VEC_EACH (d, &disks)
-                (void) make_link(t, d); /* luns_activate() reports a failure */
+                (void) luns_make_link(t, d); /* luns_activate() reports a failure */
         t->linked_stamp = stamp;
         t->linked_usec = now_usec();
 }
@@ -149,7 +149,7 @@ void luns_keep_links(Target *t)
 /* --- who uses them */
 
 /* Only device-mapper counts its users. Other disks are claimed by mounts, swap and RAID, or opened by processes. */
-static bool is_used(const Target *t, const Disk *d, const OpenFiles *files)
+bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files)
 {
         AUTO_JSON *holders = json_object_new_array();
         AUTO(closep) int fd = -EBADF;
@@ -174,12 +174,12 @@ int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
 {
         AUTO(open_files_deinit) OpenFiles files = { 0 };
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = read_disks(t, sessions, &disks, err);
+        int r = luns_read_disks(t, sessions, &disks, err);
 
         if (r >= 0 && disks.n > 0)
                 r = open_files_read(&files, err);
         VEC_EACH (d, &disks)
-                if (r >= 0 && is_used(t, d, &files))
+                if (r >= 0 && luns_is_used(t, d, &files))
                         r = error_set(err, -EBUSY,
                                       "storage '%s': this node stays logged in while LUN %s (%s) is in use", t->storage,
                                       d->volname, d->block);
@@ -249,7 +249,7 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
                 return r;
         if (access(d.link, F_OK) < 0)
                 return error_set(err, -ENOENT, "udev has not created %s; run `udevadm settle` and try again", d.link);
-        r = make_link(self, &d);
+        r = luns_make_link(self, &d);
         return r < 0 ? error_set(err, r, "can't create %s: %s", path, strerror(-r)) : 0;
 }
 

@@ -2,9 +2,14 @@
 #pragma once
 /* The LUNs of a target as volumes. They are created and removed on the array. */
 #include "common-san/target.h"
+#include "common/open-files.h"
 
 /* Adds the block device `dev`, or the multipath map that has it as a path. `d` has its name and its own link. */
 int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
+/* Appends a disk for each path. */
+int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR);
+int luns_make_link(const Target *t, const Disk *d);
+bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files);
 /* The daemon finds out by these links which volume a guest's device is. */
 void luns_keep_links(Target *t);
 /* -EBUSY if anything on this node uses a LUN of these sessions. */

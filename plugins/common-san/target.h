@@ -28,6 +28,7 @@ typedef struct Offer {
 /* A LUN, as one session has it. */
 typedef struct Disk {
         char volname[256];
+        char path[32];  /* its own device */
         char block[32]; /* the device to use: its multipath map, if it has one */
         char link[320]; /* udev's link to that, which can never lead to another LUN */
         uint64_t bytes;
@@ -72,6 +73,7 @@ struct Target {
         char *link_dir;                     /* a link for each volume */
         int sys;                            /* /sys */
         uint64_t linked_stamp, linked_usec; /* when the links were last updated */
+        void *lun_owner;                    /* a plugin that scans and links single LUNs itself; or NULL */
 };
 
 int target_new(const struct storaged_host *host, const Transport *transport, const struct storaged_config *config,

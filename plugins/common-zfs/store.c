@@ -124,7 +124,7 @@ int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR
 {
         int r = zfs_read_family(z, vol->name, ret, err);
 
-        if (r == -ENOENT || (r == 0 && ret->items[0].is_filesystem != zfs_is_subvol(vol)))
+        if (r == -ENOENT || (r == 0 && !zfs_is_volume(z, ret->items, vol)))
                 return zfs_read_children(z, ret, err)
                                ?: error_set(err, -ENOENT, "volume '%s:%s' does not exist", z->storage, vol->volname);
         if (r == 0 && snap && !family_find_snapshot(ret, snap))

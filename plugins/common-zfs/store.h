@@ -25,6 +25,7 @@ typedef struct ZfsAccess {
         /* Provides the device or directory on this node, until `release`. */
         int (*attach)(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR);
         void (*release)(Zfs *z, const char *name); /* or NULL */
+        bool has_only_disks;
 } ZfsAccess;
 
 /* The first member of a plugin's `self`. */
@@ -52,6 +53,11 @@ ZfsWord zfs_word(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 static inline bool zfs_is_subvol(STORAGED_VOL)
 {
         return str_eq(vol->format, "subvol");
+}
+
+static inline bool zfs_is_volume(const Zfs *z, const Dataset *d, STORAGED_VOL)
+{
+        return d->is_filesystem == zfs_is_subvol(vol) && !(d->is_filesystem && z->access->has_only_disks);
 }
 
 int zfs_init(Zfs *z, const struct storaged_host *host, const ZfsAccess *access, const struct storaged_config *config,

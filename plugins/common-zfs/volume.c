@@ -53,8 +53,7 @@ int zfs_list(void *self, const struct storaged_list_filter *filter, storaged_vol
                 const Dataset *d = &all.items[i];
                 uint32_t content;
 
-                if (z->host->parse_volname(z->host->handle, d->name, &vol, NULL) < 0 ||
-                    zfs_is_subvol(&vol) != d->is_filesystem)
+                if (z->host->parse_volname(z->host->handle, d->name, &vol, NULL) < 0 || !zfs_is_volume(z, d, &vol))
                         continue;
                 content = get_content(&vol, filter);
                 if ((filter->contents & content) && (filter->vmid == 0 || filter->vmid == vol.vmid))
@@ -123,6 +122,8 @@ int zfs_create(Zfs *z, const char *name, bool is_filesystem, uint64_t bytes, STO
 {
         ZfsWord size = zfs_word("-%sV%" PRIu64, z->is_sparse ? "s" : "", zfs_round_size(bytes, z->block_bytes));
 
+        if (is_filesystem && z->access->has_only_disks)
+                return error_set(err, -EOPNOTSUPP, "storage '%s' has no format '%s'", z->storage, "subvol");
         if (is_filesystem)
                 return ZFS_RUN(z, err, "create", CONTAINER_OPTIONS, "-o", zfs_quota(bytes).text, ZFS_FULL(z, name));
         if (z->block_bytes)

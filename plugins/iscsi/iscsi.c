@@ -1,28 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type iscsi: the sessions to one target, and its LUNs as raw volumes. */
 #include "common-san/store.h"
-#include "iscsi/login.h"
-#include "iscsi/probe.h"
 #include "iscsi/session.h"
 #include "iscsi/settings.h"
 
 #define SLOW_FAILOVER_S 30
-
-const Transport san_transport = {
-        .type = "iscsi",
-        .port = ISCSI_PORT,
-        .initiator_file = INITIATOR_FILE,
-        .compare_names = strcasecmp,
-        .get_initiator = settings_get_initiator,
-        .list_sessions = session_list,
-        .list_disks = session_list_disks,
-        .discover = probe_discover,
-        .try_login = probe_login,
-        .login = login_begin,
-        .logout = login_end,
-        .is_outdated = session_is_outdated,
-        .forget = login_forget,
-};
 
 static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {

@@ -64,10 +64,10 @@ static int make_record(const Target *t, const Offer *o, const char *iface, bool 
         strbuf_addf(ret,
                     "node.name = %s\nnode.tpgt = %u\nnode.conn[0].address = %s\nnode.conn[0].port = %u\n"
                     "iface.iscsi_ifacename = %s\niface.transport_name = tcp\nnode.discovery_type = static\n"
-                    "node.startup = manual\nnode.conn[0].startup = manual\nnode.session.scan = auto\n"
+                    "node.startup = manual\nnode.conn[0].startup = manual\nnode.session.scan = %s\n"
                     "node.session.initial_login_retry_max = 1\nnode.session.reopen_max = 0\n"
                     "node.session.auth.authmethod = %s\n",
-                    o->target, o->group, o->portal.host, o->portal.port, iface,
+                    o->target, o->group, o->portal.host, o->portal.port, iface, t->lun_owner ? "manual" : "auto",
                     chap.parts[CHAP_USER][0] ? "CHAP" : "None");
         for (size_t i = 0; i < N_CHAP_PARTS; i++)
                 if (chap.parts[i][0])

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common-zfs/dataset.c"
+#include "zfs/table.c"
 
 #define VOLUME(name, origin) name "\tvolume\t1048576\t-\t0\t1\t" origin "\t8192\t-\t7\t-\n"
 #define SNAPSHOT(name, holds, clones) "tank/v@" name "\tsnapshot\t1048576\t-\t0\t1\t-\t-\t" holds "\t8\t" clones "\n"
@@ -95,6 +96,36 @@ static void health_names_the_device(void **state)
         assert_false(h.device[0] || h.has_lost_data);
 }
 
+#define BACKSTORES                                                                                               \
+        "core/iblock_0/a/udev_path:/dev/tank/a\ncore/iblock_1/b/udev_path:/dev/zvol/other/tank/b\n"              \
+        "core/iblock_0/a/wwn/vpd_unit_serial:T10 VPD Unit Serial Number: 01234567-89AB-cdef-0123-456789abcdef\n" \
+        "iscsi/t/tpgt_1/lun/lun_255 ../core/iblock_0/a\niscsi/t/tpgt_11/lun/lun_0 ../core/iblock_1/b\n"
+
+static void luns_are_known_by_device_and_group(void **state)
+{
+        AUTO(table_deinit) Table t = { .text = strdup(BACKSTORES "end\n") }, cut = { .text = strdup(BACKSTORES) };
+
+        (void) state;
+        assert_int_equal(table_parse(&cut, "iscsi/t/tpgt_1"), -EBADMSG);
+        assert_int_equal(table_parse(&t, "iscsi/t/tpgt_1"), 0);
+        assert_ptr_equal(table_find(&t, "/dev/zvol", "tank/a"), t.items);
+        assert_null(table_find(&t, "/dev/zvol", "tank/b"));
+        VEC_EACH (b, &t)
+                assert_true(b == t.items ? b->lun == 255 && !b->is_foreign : b->lun < 0 && b->is_foreign);
+        assert_true(table_has_wwid(&t, "360014050123456789abcdef012345678"));
+        assert_int_equal(table_pick_lun(&t, 255), 0);
+}
+
+static void words_are_quoted(void **state)
+{
+        AUTO(strbuf_deinit) StrBuf line = STRBUF_INIT;
+
+        (void) state;
+        shell_add_word(&line, "it's $HOME");
+        shell_add_word(&line, "");
+        assert_string_equal(line.data, " 'it'\\''s $HOME' ''");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -105,6 +136,8 @@ int main(void)
                 cmocka_unit_test(sizes),
                 cmocka_unit_test(stamp_follows_writes),
                 cmocka_unit_test(health_names_the_device),
+                cmocka_unit_test(luns_are_known_by_device_and_group),
+                cmocka_unit_test(words_are_quoted),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -49,6 +49,7 @@ function useAddForm(type: StorageType) {
   const taken = useStorages().storages?.map(({ id }) => id) ?? [];
   const [typed, setTyped] = useState<Values>({
     content: isTarget(type) ? 'none' : type['default-contents'].join(','),
+    ...(type.type === 'zfs' && { iscsiprovider: 'LIO', lio_tpg: 'tpg1', blocksize: '16k' }),
   });
   const values: Values = { storage: suggestId(filled(typed), taken), ...typed };
   const params: Values = { ...filled(values), type: type.type };

@@ -18,7 +18,7 @@ export const propertyOf = (type: StorageType, name: string) =>
   type.properties.find((property) => property.name === name);
 
 /** Its storages are sessions to an array, whose LUNs usually get a volume group. */
-export const isTarget = (type: StorageType) => !!propertyOf(type, 'portal');
+export const isTarget = (type: StorageType) => !!propertyOf(type, 'portal') && !propertyOf(type, 'pool');
 
 /** An ID that is not taken, from the server's name or else from what is used on it. */
 export function suggestId(values: Values, taken: string[]): string {

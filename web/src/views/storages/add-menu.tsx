@@ -8,7 +8,7 @@ import { typeLabel } from './model';
 import { useStorageTypes } from './schema';
 import { t, typeSummaries } from './texts';
 
-const SHARED = ['lvm', 'lun', 'iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'glusterfs', 'multipath'];
+const SHARED = ['lvm', 'lun', 'iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'glusterfs', 'zfs', 'multipath'];
 const LOCAL = ['dir', 'lvmthin', 'zfspool'];
 
 /** Mounted when the menu opens, so that the first page does without the schema. */

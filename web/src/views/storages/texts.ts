@@ -179,6 +179,7 @@ export const types = catalogue({
   lvm: everywhere('LVM'),
   lvmthin: everywhere('LVM-thin'),
   zfspool: ['ZFS pool', 'ZFS-Pool', 'ZFS 存储池', 'Пул ZFS'],
+  zfs: everywhere('ZFS over iSCSI'),
   multipath: ['Whole LUNs', 'Ganze LUNs', '整个 LUN', 'Цілі LUN'],
 });
 
@@ -202,6 +203,7 @@ export const typeSummaries = catalogue({
     'Спільний ресурс сервера Windows або Samba',
   ],
   glusterfs: ['A Gluster volume', 'Ein Gluster-Volume', 'Gluster 卷', 'Том Gluster'],
+  zfs: ['Volumes of a ZFS server', 'Volumes eines ZFS-Servers', 'ZFS 服务器的卷', 'Томи сервера ZFS'],
   zfspool: [
     'A dataset of a local pool',
     'Ein Dataset eines lokalen Pools',

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The type zfs links this too, with all other files here but iscsi.c. */
+#include "common-san/store.h"
+#include "iscsi/login.h"
+#include "iscsi/probe.h"
+#include "iscsi/session.h"
+#include "iscsi/settings.h"
+
+const Transport san_transport = {
+        .type = "iscsi",
+        .port = ISCSI_PORT,
+        .initiator_file = INITIATOR_FILE,
+        .compare_names = strcasecmp,
+        .get_initiator = settings_get_initiator,
+        .list_sessions = session_list,
+        .list_disks = session_list_disks,
+        .discover = probe_discover,
+        .try_login = probe_login,
+        .login = login_begin,
+        .logout = login_end,
+        .is_outdated = session_is_outdated,
+        .forget = login_forget,
+};

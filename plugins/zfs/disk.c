@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A volume is active here while it has a link, which leads to udev's link for its WWID. */
+#include "zfs/disk.h"
+
+#include "common-zfs/operations.h"
+#include "zfs/paths.h"
+
+#define LINK_OF(s, name) ZFS_WORD("%s/%s", (s)->zfs.device_dir, name)
+
+static bool is_active(const Server *s, const char *name)
+{
+        return access(LINK_OF(s, name), F_OK) == 0;
+}
+
+static int reach(Server *s, const char *name, bool is_linked, Disk *ret, STORAGED_ERR)
+{
+        int lun = server_add_lun(s, name, s->attached, err);
+
+        return lun < 0 ? lun : paths_add(s->target, (unsigned) lun, s->attached, is_linked ? name : NULL, ret, err);
+}
+
+static int activate(Server *s, const char *name, Disk *ret, STORAGED_ERR)
+{
+        return reach(s, name, true, ret, err);
+}
+
+static int deactivate(const Server *s, const char *name, STORAGED_ERR)
+{
+        char link[PATH_MAX] = "";
+        const char *dash = readlink(LINK_OF(s, name), link, sizeof(link) - 1) > 0 ? strrchr(link, '-') : NULL;
+        int r = dash ? paths_remove(s->target, dash + 1, err) : 0;
+
+        if (r == 0)
+                (void) unlink(LINK_OF(s, name)); /* it leads nowhere now */
+        return r;
+}
+
+int disk_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+        int r = zfs_find(self, vol, snap, &family, err);
+
+        (void) mode;
+        return r < 0 || snap ? r : activate(self, vol->name, &(Disk) { 0 }, err);
+}
+
+int disk_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
+{
+        return snap ? 0 : deactivate(self, vol->name, err);
+}
+
+int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
+{
+        Disk d = { 0 };
+        int r = zfs_resize(self, vol, bytes, err);
+
+        if (r < 0 || !is_active(self, vol->name))
+                return r;
+        r = activate(self, vol->name, &d, err);
+        if (r == 0 && d.bytes < bytes)
+                return error_set(err, -EIO,
+                                 "volume '%s' has grown, but not its device: try again when all paths are up",
+                                 vol->volname);
+        return r;
+}
+
+/* --- for the shared operations */
+
+static int publish(Zfs *z, const char *name, bool is_filesystem, int was_active, STORAGED_ERR)
+{
+        Server *s = (Server *) z;
+        int r = was_active ? activate(s, name, &(Disk) { 0 }, err) : server_add_lun(s, name, s->attached, err);
+
+        (void) is_filesystem;
+        return r < 0 ? r : 0;
+}
+
+static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
+{
+        AUTO(table_deinit) Table table = { 0 };
+        Server *s = (Server *) z;
+        bool was_active = is_active(s, d->name);
+        int r = server_read_table(s, &table, err);
+        const Backstore *b = table_find(&table, s->base, d->full);
+
+        r = r ?: server_check_ours(s, b, d->full, err) ?: deactivate(s, d->name, err);
+        if (r == 0 && b)
+                r = paths_remove(s->target, b->wwid, err);
+        if (r == 0 && b && !str_skip(d->name, ZFS_TEMPORARY))
+                r = zfs_commit(z, "unmap.before", err);
+        if (r == 0 && b)
+                r = server_remove_lun(s, b, d->full, err);
+        return r ?: was_active;
+}
+
+static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)
+{
+        Disk d = { 0 };
+        int r = reach((Server *) z, name, false, &d, err);
+
+        (void) is_filesystem;
+        (void) snprintf(ret, PATH_MAX, "%s", d.link);
+        return r;
+}
+
+static void release(Zfs *z, const char *name)
+{
+        const Server *s = (Server *) z;
+
+        paths_release(s->target, s->attached, LINK_OF(s, name));
+}
+
+const ZfsAccess disk_access = {
+        server_run, server_read_file, publish, withdraw, attach, release, .has_only_disks = true
+};

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* A volume of the server as a device of this node. `self` is a Server. */
+#include "zfs/server.h"
+
+extern const ZfsAccess disk_access;
+
+int disk_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR);
+int disk_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR);

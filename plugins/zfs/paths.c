@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Our sessions scan nothing by themselves. A node has paths only to the disks that it uses, so a disk that is freed
+ * leaves none behind. LUN numbers are reused: a device is only handed out by its WWID.
+ */
+#include "zfs/paths.h"
+
+#include <glob.h>
+
+#include "base/clock.h"
+#include "common-san/attempt.h"
+#include "common-san/luns.h"
+#include "common/sysfs.h"
+#include "common/work.h"
+
+#define KERNEL_MS 20000
+#define LINK_USEC (40 * USEC_PER_SEC)
+#define BUSY_USEC (5 * USEC_PER_SEC)
+/* multipath is optional, and what comes of these is checked. */
+#define TRY(...) ((void) zfs_exec(ZFS_ARGS(__VA_ARGS__), NULL, NULL))
+
+/* Against other workers and paths_tend(). */
+static int lock_paths(const Target *t, STORAGED_ERR)
+{
+        Portal key = { 0 };
+
+        (void) snprintf(key.text, sizeof(key.text), "%s", t->name);
+        return attempt_lock_portal(t, &key, err);
+}
+
+/* The name is CHANNEL.ID.LUN.scsi-WWID. */
+static const char *get_wwid(const Disk *d)
+{
+        const char *dash = strchr(d->volname, '-');
+
+        return dash ? dash + 1 : "";
+}
+
+static unsigned get_lun(const Disk *d)
+{
+        unsigned lun;
+
+        return sscanf(d->volname, "%*u.%*u.%u", &lun) == 1 ? lun : UINT_MAX;
+}
+
+static bool has_map(const Disk *d)
+{
+        return !str_eq(d->block, d->path);
+}
+
+static const Disk *find_disk(const Disks *disks, const char *wwid)
+{
+        const Disk *found = NULL;
+
+        VEC_EACH (d, disks)
+                if (str_eq(get_wwid(d), wwid) && (!found || has_map(d)))
+                        found = d;
+        return found;
+}
+
+static ZfsWord get_map_name(const Target *t, const Disk *d)
+{
+        ZfsWord name;
+
+        (void) sysfs_text(t->sys, ZFS_WORD("block/%s/dm/name", d->block), name.text, sizeof(name.text));
+        return name;
+}
+
+static int tell_device(const Disk *d, const char *command, STORAGED_ERR)
+{
+        return work_write(ZFS_WORD("/sys/block/%s/device/%s", d->path, command), "1", KERNEL_MS, err);
+}
+
+static int paths_read(const Target *t, Disks *ret, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+
+        ret->n = 0;
+        return target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, ret, err);
+}
+
+static int read_lun(const Target *t, const char *wwid, Disks *ret, STORAGED_ERR)
+{
+        int r = paths_read(t, ret, err);
+
+        for (size_t i = ret->n; i-- > 0;)
+                if (!str_eq(get_wwid(&ret->items[i]), wwid))
+                        VEC_REMOVE(ret, i);
+        return r;
+}
+
+/* --- removing */
+
+static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
+{
+        AUTO(open_files_deinit) OpenFiles files = { 0 };
+        AUTO(disks_deinit) Disks disks = { 0 };
+        int r = read_lun(t, wwid, &disks, err);
+        const Disk *best = find_disk(&disks, wwid);
+        bool is_used = false;
+
+        if (r < 0 || !best)
+                return r;
+        r = open_files_read(&files, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (d, &disks)
+                is_used = is_used || luns_is_used(t, d, &files);
+        if (is_used ||
+            (has_map(best) && zfs_exec(ZFS_ARGS("multipath", "-f", get_map_name(t, best).text), NULL, NULL) < 0))
+                return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it", best->link);
+        VEC_EACH (d, &disks)
+                if (tell_device(d, "delete", err) < 0)
+                        r = -EIO;
+        TRY("multipath", "-w", wwid);
+        return r;
+}
+
+static int remove_patiently(const Target *t, const char *wwid, STORAGED_ERR)
+{
+        uint64_t end = now_usec() + BUSY_USEC;
+        int r;
+
+        do /* it may be udev */
+                r = remove_lun(t, wwid, err);
+        while (r == -EBUSY && zfs_pause(end));
+        return r;
+}
+
+int paths_remove(const Target *t, const char *wwid, STORAGED_ERR)
+{
+        AUTO(closep) int lock = lock_paths(t, err);
+
+        return lock < 0 ? lock : remove_patiently(t, wwid, err);
+}
+
+void paths_release(const Target *t, const char *wwid, const char *link)
+{
+        AUTO(closep) int lock = lock_paths(t, NULL);
+
+        if (lock >= 0 && access(link, F_OK) < 0)
+                (void) remove_patiently(t, wwid, NULL);
+}
+
+/* --- adding */
+
+/* One session that fails must not keep the others from being used. */
+static void scan(const Session *s, unsigned lun)
+{
+        AUTO(globfree) glob_t found = { 0 };
+
+        if (s->is_live &&
+            glob(ZFS_WORD("/sys/class/iscsi_session/%s/device/../scsi_host/host*/scan", s->name), 0, NULL, &found) == 0)
+                (void) work_write(found.gl_pathv[0], ZFS_WORD("- - %u", lun), KERNEL_MS, NULL);
+}
+
+/* What has that number here is either an earlier disk, or may have had another size. */
+static int refresh(const Target *t, unsigned lun, const char *wwid, STORAGED_ERR)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        int r = paths_read(t, &disks, err);
+        const Disk *known = find_disk(&disks, wwid);
+
+        VEC_EACH (d, &disks)
+                if (str_eq(get_wwid(d), wwid))
+                        (void) tell_device(d, "rescan", NULL); /* the path may be down */
+                else if (r == 0 && get_lun(d) == lun)
+                        r = remove_lun(t, get_wwid(d), err);
+        if (known && has_map(known))
+                TRY("multipathd", "resize", "map", get_map_name(t, known).text);
+        else
+                TRY("multipath", "-a", wwid);
+        return r;
+}
+
+static int wait_for_device(const Target *t, unsigned lun, const char *wwid, Disk *ret, STORAGED_ERR)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        uint64_t end = now_usec() + LINK_USEC;
+        bool has_offered = false;
+
+        do {
+                int r = read_lun(t, wwid, &disks, err);
+                const Disk *d = find_disk(&disks, wwid);
+
+                if (r < 0)
+                        return r;
+                if (d && !has_map(d) && !has_offered) { /* so that no map is on its way afterwards */
+                        TRY("udevadm", "settle", "--timeout=10");
+                        TRY("multipathd", "add", "path", d->path);
+                        has_offered = true;
+                } else if (d && access(d->link, F_OK) == 0) {
+                        *ret = *d;
+                        return 0;
+                }
+        } while (zfs_pause(end));
+        return error_set(
+                err, -ENODEV,
+                "LUN %u (%s) has not appeared on node '%s': map it under that number in the node's ACL on the server",
+                lun, wwid, t->host->node);
+}
+
+int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_name, Disk *ret, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        AUTO(closep) int lock = lock_paths(t, err);
+        int r = lock < 0 ? lock : refresh(t, lun, wwid, err) ?: target_list_sessions(t, &sessions, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (s, &sessions)
+                scan(s, lun);
+        r = wait_for_device(t, lun, wwid, ret, err);
+        if (r < 0 || !link_name)
+                return r;
+        (void) snprintf(ret->volname, sizeof(ret->volname), "%.255s", link_name);
+        r = luns_make_link(t, ret);
+        return r < 0 ? error_set(err, r, "can't create %s/%s: %s", t->link_dir, link_name, strerror(-r)) : 0;
+}
+
+/* --- in the background */
+
+static int complete_sessions(const Target *t, const Table *table, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        AUTO(disks_deinit) Disks all = { 0 };
+        int r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, &all, err);
+
+        VEC_EACH (s, &sessions) {
+                AUTO(disks_deinit) Disks own = { 0 };
+
+                r = r ?: luns_read_disks(t, &(Sessions) { s, 1 }, &own, err);
+                VEC_EACH (b, table)
+                        if (r == 0 && b->lun >= 0 && find_disk(&all, b->wwid) && !find_disk(&own, b->wwid))
+                                scan(s, (unsigned) b->lun);
+        }
+        return r;
+}
+
+/* The disks are read before the table, so that one which is new is not taken for one which is gone. */
+int paths_tend(Server *s, STORAGED_ERR)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        AUTO(table_deinit) Table table = { 0 };
+        AUTO(closep) int lock = -EBADF;
+        int r = paths_read(s->target, &disks, err);
+
+        if (r < 0 || disks.n == 0)
+                return r;
+        lock = server_read_table(s, &table, err) ?: lock_paths(s->target, err);
+        if (lock < 0)
+                return lock;
+        VEC_EACH (d, &disks)
+                if (get_wwid(d)[0] && !table_has_wwid(&table, get_wwid(d)) &&
+                    remove_lun(s->target, get_wwid(d), NULL) < 0)
+                        r = error_set(err, -EBUSY, "the server no longer has LUN %s, but this node still uses it",
+                                      get_wwid(d));
+        return complete_sessions(s->target, &table, err) ?: r;
+}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Scripts are constants; names only reach them as quoted arguments. LUNs are changed with targetcli, named and saved
+ * as Proxmox VE expects them. Its exit status says nothing about a script, so the kernel's table is read afterwards.
+ */
+#include "zfs/server.h"
+
+#include <time.h>
+
+#include "common/text.h"
+
+#define SCRIPT(s, ret, err, script, ...) \
+        server_run(&(s)->zfs, ZFS_ARGS("sh", "-c", (script), "sh", __VA_ARGS__), ret, err)
+#define KNOWN_HOSTS_MAX 65536
+
+/* Its output is collected, so that it runs to its end if the connection is lost. */
+#define TARGETCLI "said=$(printf '%s\\n' \"$@\" '/ saveconfig' exit | targetcli 2>&1); printf %s \"$said\""
+/* An old link may still lead to another volume. */
+#define WAIT_FOR_DEVICE                                                                                    \
+        "n=0; until [ -b \"$1\" ] && [ \"$(/lib/udev/zvol_id \"$(readlink -f \"$1\")\")\" = \"$2\" ]; do " \
+        "[ $((n += 1)) -lt 200 ] || { echo \"$1: No such device\"; exit; }; sleep 0.1; done; shift 2; "
+#define CLAIM "[ ! -e \"$1\" ] || python3 -ISc 'import os, sys; os.open(sys.argv[1], os.O_EXCL)' \"$1\" || echo busy"
+
+static int explain(const Server *s, const char *stem, const struct storaged_error *why, STORAGED_ERR)
+{
+        const char *host = s->portal.host, *text = why->text;
+
+        while (str_skip(text, "ssh: "))
+                text += strlen("ssh: ");
+        if (strstr(text, "Host key verification failed"))
+                return error_set_param(
+                        err, -EKEYREJECTED, "portal",
+                        "the SSH host key of %s is unknown or has changed: verify it, and put it in %s_known_hosts",
+                        host, stem);
+        if (strstr(text, "Permission denied ("))
+                return error_set_param(err, -EKEYREJECTED, "portal",
+                                       "%s does not let root log in with the SSH key %s_id_rsa", host, stem);
+        return error_set(err, strstr(text, "connect to host") || strstr(text, "timed out") ? -EHOSTUNREACH : why->code,
+                         "server %s: %s", host, text[0] ? text : strerror(ECONNRESET));
+}
+
+/* All calls share one connection, until the pinned key changes. Without one, root's known hosts count. */
+int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf line = STRBUF_INIT;
+        AUTO(freep) char *pinned = NULL;
+        const Server *s = (Server *) z;
+        ZfsWord stem = zfs_word("%s/etc/pve/priv/zfs/%s", z->host->root, s->portal.host),
+                known = zfs_word("%s_known_hosts", stem.text);
+        int r = text_read(known.text, KNOWN_HOSTS_MAX, &pinned);
+
+        if (r < 0)
+                return error_set(err, -EIO, "can't read %s: %s", known.text, strerror(-r));
+        if (access(ZFS_WORD("%s_id_rsa", stem.text), R_OK) < 0)
+                return error_set_param(err, -EKEYREJECTED, "portal", "can't read %s_id_rsa: %m", stem.text);
+        strbuf_adds(&line, "LC_ALL=C exec");
+        for (; *argv; argv++)
+                shell_add_word(&line, *argv);
+        if (strbuf_error(&line) < 0)
+                return error_oom(err);
+        r = zfs_exec(ZFS_ARGS("ssh", "-aTx", "-lroot", "-i", ZFS_WORD("%s_id_rsa", stem.text), "-oIdentitiesOnly=yes",
+                              "-oBatchMode=yes", "-oStrictHostKeyChecking=yes", "-oUpdateHostKeys=no",
+                              ZFS_WORD("-oUserKnownHostsFile=\"%s\"", pinned ? known.text : "~/.ssh/known_hosts"),
+                              ZFS_WORD("-oGlobalKnownHostsFile=%s", pinned ? "/dev/null" : "/etc/ssh/ssh_known_hosts"),
+                              "-oLogLevel=error", "-oConnectTimeout=10", "-oServerAliveInterval=5",
+                              "-oControlMaster=auto", "-oControlPersist=30",
+                              ZFS_WORD("-S%s/ssh-%08x%08x", z->host->run_dir, target_hash(s->target, stem.text),
+                                       target_hash(s->target, pinned ?: "-")),
+                              "--", s->portal.host, line.data),
+                     ret, &why);
+        return r < 0 ? explain(s, stem.text, &why, err) : 0;
+}
+
+int server_read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
+{
+        int r = SCRIPT((Server *) z, ret, err, "[ ! -e \"$1\" ] || exec cat \"$1\"", path);
+
+        if (r == 0 && !**ret)
+                free(TAKE(*ret));
+        return r;
+}
+
+int server_read_table(Server *s, Table *ret, STORAGED_ERR)
+{
+        ZfsWord group = zfs_word("iscsi/%s/tpgt_%u", s->target->name, s->group);
+        int r;
+
+        table_deinit(ret);
+        r = SCRIPT(s, &ret->text, err, TABLE_SCRIPT, group.text);
+        if (r < 0)
+                return r;
+        r = table_parse(ret, group.text);
+        if (r == -ENODEV)
+                return error_set_param(err, r, "lio_tpg",
+                                       "server %s has no target %s with tpg%u; see `targetcli ls` there",
+                                       s->portal.host, s->target->name, s->group);
+        return r < 0 ? error_set(err, r, "can't read %s: %s", group.text, strerror(-r)) : 0;
+}
+
+/* Without its greeting, and on one line. */
+static int fail_change(const Server *s, const char *full, char *said, STORAGED_ERR)
+{
+        for (char *c = said; *c; c++)
+                if ((unsigned char) *c < ' ')
+                        *c = ' ';
+        return error_set(err, -EIO, "targetcli on %s has not changed and saved the LUN of %s: %.600s", s->portal.host,
+                         full, strstr(said, "/>") ?: said);
+}
+
+static bool is_saved(const char *said)
+{
+        return strstr(said, "Configuration saved");
+}
+
+static int refuse_claimed(const Server *s, const char *full, STORAGED_ERR)
+{
+        return error_set(err, -EBUSY, "server %s uses or exports %s in another way; see `targetcli ls` there",
+                         s->portal.host, full);
+}
+
+/* `old`: a backstore that has no LUN yet; or NULL. */
+static int create_lun(Server *s, const Table *t, const Backstore *old, const char *full, char **ret_said, STORAGED_ERR)
+{
+        ZfsWord name = zfs_word("%s", old ? old->name : full), device = zfs_word("%s/%s", s->base, full);
+        int lun = table_pick_lun(t, (unsigned) time(NULL));
+
+        for (char *slash; (slash = strchr(name.text, '/'));)
+                *slash = '-';
+        VEC_EACH (b, t)
+                if (b == old ? b->is_foreign : str_eq(b->name, name.text))
+                        return refuse_claimed(s, name.text, err);
+        if (lun < 0)
+                return error_set(err, lun, "target %s has no free LUN", s->target->name);
+        return SCRIPT(s, ret_said, err, WAIT_FOR_DEVICE TARGETCLI, device.text, full,
+                      old ? "" : ZFS_WORD("/backstores/block create name=%s dev=%s", name.text, device.text),
+                      ZFS_WORD("/backstores/block/%s set attribute emulate_tpu=1", name.text),
+                      ZFS_WORD("/iscsi/%s/tpg%u/luns create /backstores/block/%s lun=%d add_mapped_luns=true",
+                               s->target->name, s->group, name.text, lun));
+}
+
+int server_add_lun(Server *s, const char *name, char ret_wwid[static LIO_WWID_MAX], STORAGED_ERR)
+{
+        AUTO(table_deinit) Table t = { 0 };
+        AUTO(freep) char *said = NULL;
+        ZfsWord full = zfs_word("%s/%s", s->zfs.dataset, name);
+        int r = server_read_table(s, &t, err);
+        const Backstore *b = table_find(&t, s->base, full.text);
+
+        if (r < 0)
+                return r;
+        if (!b || b->lun < 0) {
+                r = create_lun(s, &t, b, full.text, &said, err) ?: server_read_table(s, &t, err);
+                if (r < 0)
+                        return r;
+                b = table_find(&t, s->base, full.text);
+                if (!b || b->lun < 0 || !is_saved(said))
+                        return fail_change(s, full.text, said, err);
+        }
+        if (!b->wwid[0])
+                return refuse_claimed(s, full.text, err);
+        memcpy(ret_wwid, b->wwid, LIO_WWID_MAX);
+        return b->lun;
+}
+
+int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_ERR)
+{
+        AUTO(table_deinit) Table t = { 0 };
+        AUTO(freep) char *said = NULL;
+        int r = SCRIPT(s, &said, err, TARGETCLI, ZFS_WORD("/backstores/block delete %s", b->name))
+                        ?: server_read_table(s, &t, err);
+
+        return r == 0 && (table_find(&t, s->base, full) || !is_saved(said)) ? fail_change(s, full, said, err) : r;
+}
+
+/* A block backstore has claimed the device for itself. */
+int server_check_ours(Server *s, const Backstore *b, const char *full, STORAGED_ERR)
+{
+        AUTO(freep) char *said = NULL;
+        int r;
+
+        if (b)
+                return b->is_foreign || !b->wwid[0] || !zfs_name_is_valid(b->name, "") ? refuse_claimed(s, full, err)
+                                                                                       : 0;
+        r = SCRIPT(s, &said, err, CLAIM, ZFS_WORD("%s/%s", s->base, full));
+        return r == 0 && said[0] ? refuse_claimed(s, full, err) : r;
+}

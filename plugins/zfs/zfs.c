@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Storage type zfs: volumes of a ZFS server, each a LUN of its LIO target. Commands go over SSH (server.c), data over
+ * the same sessions as for type iscsi (paths.c). `status` asks neither: a background process notes what the server
+ * says.
+ */
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "common-san/attempt.h"
+#include "common-san/dirs.h"
+#include "common-san/store.h"
+#include "common-zfs/operations.h"
+#include "common/text.h"
+#include "zfs/disk.h"
+#include "zfs/paths.h"
+
+#define POLL_USEC (10 * USEC_PER_SEC)
+#define SPACE_FILE(s) ZFS_WORD("%s/space", (s)->target->run_dir)
+
+static const Portal poll_key = { .text = "server" };
+
+/* --- lifecycle */
+
+static int read_properties(Server *s, STORAGED_ERR)
+{
+        const Target *t = s->target;
+        const char *provider = target_get(t, "iscsiprovider") ?: "", *group = target_get(t, "lio_tpg") ?: "";
+
+        s->base = target_get(t, "zfs-base-path") ?: "/dev/zvol";
+        if (!str_eq(provider, "LIO"))
+                return error_set_param(err, -EOPNOTSUPP, "iscsiprovider",
+                                       "the iSCSI provider '%.40s' is not supported, only LIO", provider);
+        if (sscanf(group, "tpg%5u", &s->group) != 1 || !str_eq(group, ZFS_WORD("tpg%u", s->group)))
+                return error_set_param(err, -EINVAL, "lio_tpg",
+                                       "set 'lio_tpg' to the target's portal group, such as tpg1");
+        if (!t->name || !zfs_name_is_valid(t->name, ""))
+                return error_set_param(err, -EINVAL, "target", "invalid %s '%s'", "target", t->name ?: "");
+        if (s->base[0] != '/' || !zfs_name_is_valid(s->base + 1, "/"))
+                return error_set_param(err, -EINVAL, "zfs-base-path", "invalid %s '%s'", "zfs-base-path", s->base);
+        if (t->portals.n == 0 || portal_parse(t->portals.items[0], san_transport.port, &s->portal) < 0)
+                return error_set_param(err, -EINVAL, "portal", "invalid %s '%s'", "portal", "");
+        return 0;
+}
+
+static void stop(void *self)
+{
+        Server *s = self;
+
+        target_freep(&s->target);
+        free(s);
+}
+
+DEFINE_CLEANUP(void *, stop)
+
+static int start(const struct storaged_host *host, const struct storaged_config *config, void **ret_self, STORAGED_ERR)
+{
+        AUTO(stopp) void *self = calloc(1, sizeof(Server));
+        Server *s = self;
+        int r;
+
+        if (!s)
+                return error_oom(err);
+        r = zfs_init(&s->zfs, host, &disk_access, config, err)
+                    ?: target_new(host, &san_transport, config, &s->target, err);
+        r = r ?: read_properties(s, err);
+        if (r < 0)
+                return r;
+        s->target->lun_owner = s;
+        (void) snprintf(s->zfs.device_dir, sizeof(s->zfs.device_dir), "%s", s->target->link_dir);
+        *ret_self = TAKE(self);
+        return 0;
+}
+
+static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
+{
+        AUTO(stopp) void *self = NULL;
+
+        return start(host, config, &self, err);
+}
+
+/* --- the storage */
+
+static int note_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
+{
+        int r = zfs_need_active(&s->zfs, ret, err);
+
+        if (r == 0 && dirs_make(s->target->run_dir, 0700) == 0) /* or the next poll writes it */
+                (void) text_write(SPACE_FILE(s), ZFS_WORD("%" PRIu64 " %" PRIu64, ret->avail_bytes, ret->used_bytes));
+        return r;
+}
+
+/* -ENODEV: the storage can't be used. Any other error leaves running guests alone. */
+static int poll_server(const Target *t, const Portal *key, STORAGED_ERR)
+{
+        struct storaged_status pool = { 0 };
+        Server *s = t->lun_owner;
+        int r;
+
+        (void) key;
+        *s->target = *t; /* with this process's descriptors */
+        r = note_space(s, &pool, err) ?: paths_tend(s, err);
+        return r == 0 && pool.reason[0] ? error_set(err, -EIO, "%s", pool.reason) : r;
+}
+
+static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *space = NULL;
+        const Server *s = self;
+        Attempt last;
+        int r = reconcile_status(s->target, ret, err);
+
+        attempt_read(s->target, &poll_key, &last);
+        if (r == 0 && now_usec() >= last.end_usec + POLL_USEC)
+                r = attempt_begin(s->target, &poll_key, poll_server, err);
+        if (r < 0)
+                return r;
+        (void) text_read(SPACE_FILE(s), LINE_MAX, &space);
+        if (space && sscanf(space, "%" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) == 2)
+                ret->total_bytes = ret->avail_bytes + ret->used_bytes;
+        if (last.code < 0)
+                (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", last.cause);
+        ret->is_active = last.code != -ENODEV && last.code != -EKEYREJECTED;
+        return 0;
+}
+
+static int activate_storage(void *self, STORAGED_ERR)
+{
+        AUTO(table_deinit) Table table = { 0 };
+        Server *s = self;
+        int r = server_read_table(s, &table, err) ?: note_space(s, &(struct storaged_status) { 0 }, err);
+
+        return r ?: reconcile_activate(s->target, err) ?: zfs_sweep(self, err);
+}
+
+static int deactivate_storage(void *self, STORAGED_ERR)
+{
+        return reconcile_deactivate(((Server *) self)->target, err);
+}
+
+/* Who can log in to the target reaches all its disks. */
+static int identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR)
+{
+        return discovery_identify(((Server *) self)->target, spec, ret, err);
+}
+
+static int try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
+                       struct storaged_identity *ret_identity, STORAGED_ERR)
+{
+        AUTO(table_deinit) Table table = { 0 };
+        int r = spec->mark == STORAGED_MARK_NONE ? server_read_table(self, &table, err) ?: zfs_try(self, ret, err) : 0;
+
+        return r ?: identify(self, spec, ret_identity, err);
+}
+
+/* --- what it is, as data */
+
+#define FIXED (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)
+
+static const struct storaged_property properties[] = {
+        { .name = "blocksize", .flags = FIXED },
+        { .name = "iscsiprovider", .flags = FIXED },
+        { .name = "pool", .flags = FIXED },
+        { .name = "portal", .flags = FIXED },
+        { .name = "target", .flags = FIXED },
+        { .name = "bwlimit" },
+        { .name = "comstar_hg" },
+        { .name = "comstar_tg" },
+        { .name = "content" },
+        { .name = "disable" },
+        { .name = "lio_tpg" },
+        { .name = "nodes" },
+        { .name = "nowritecache" },
+        { .name = "sparse" },
+        { .name = "zfs-base-path" },
+        { 0 },
+};
+
+static const struct storaged_feature_row features[] = {
+        ZFS_FEATURES("raw", "raw+size", NULL),
+        ZFS_TEMPLATE_FEATURES("raw", "raw+size", NULL),
+        { 0 },
+};
+
+static const struct storaged_field form[] = {
+        { .property = "portal" },
+        { .property = "target", .scan = "iscsi", .column = "target", .params = "portal=portal" },
+        { .property = "iscsiprovider" },
+        { .property = "lio_tpg" },
+        { .property = "pool" },
+        { .property = "blocksize" },
+        { .property = "storage" },
+        { .property = "sparse" },
+        { .property = "nodes" },
+        { 0 },
+};
+
+static const struct storaged_traits traits = {
+        .size = sizeof(traits),
+        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE, /* unless it compresses */
+        .location = "/dev/storaged/iscsi/{storage}",
+        .source = "pool portal",
+        .revoke_remedy = "remove that node's initiator name from the target, and replace the SSH key on the server",
+        .health_remedy = "check the network, and SSH and `zpool status` on the server",
+};
+
+static struct storaged_plugin zfs_plugin = {
+        .name = "zfs",
+        .version = "1",
+        .summary = "Volumes of a ZFS server, reached over iSCSI",
+        .flags = STORAGED_PLUGIN_PROBED,
+        .sharing = STORAGED_SHARED_ALWAYS,
+        .contents = STORAGED_CONTENT_IMAGES,
+        .default_contents = STORAGED_CONTENT_IMAGES,
+        .formats = STORAGED_FORMAT_RAW,
+        .properties = properties,
+        .features = features,
+        .form = form,
+        .traits = &traits,
+        .actions = san_store_actions,
+        .capabilities = "CAP_DAC_OVERRIDE CAP_SYS_ADMIN CAP_SYS_MODULE CAP_SYS_PTRACE",
+
+        .check_config = check_config,
+        .act = san_store_act,
+        .start = start,
+        .stop = stop,
+        .try_storage = try_storage,
+        .identify = identify,
+        .activate_storage = activate_storage,
+        .deactivate_storage = deactivate_storage,
+        .status = status,
+        .health = zfs_health,
+        .path = zfs_path,
+        .resize = disk_resize,
+        .activate_volume = disk_activate,
+        .deactivate_volume = disk_deactivate,
+        .export_stream = zfs_export,
+        .import_stream = zfs_import,
+        ZFS_MEMBERS,
+};
+
+STORAGED_REGISTER(zfs_plugin)
