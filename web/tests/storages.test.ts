@@ -129,6 +129,9 @@ test('a lost node keeps its last figures, and without quorum nothing can be chan
   await see(page, 'not known for n3');
   await button(page, /^Actions for vm-999/).click();
   await page.getByRole('menuitem', { name: /^Remove.*A guest of n3 may have it/, disabled: true }).waitFor();
+  await page.goto('/storage/images/drain?to=backup');
+  expect(await button(page, 'Drain images').getAttribute('aria-description')).toMatch(/^Wait until n3/);
+  await page.goto('/nodes/n3/local/nodes');
   await control('stop_node', 2);
   await see(page, 'No quorum: 1 of 3 nodes');
   expect(await button(page, 'Edit').getAttribute('aria-description')).toBe('No quorum');

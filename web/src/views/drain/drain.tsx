@@ -14,6 +14,7 @@ import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
 import { Checkbox, PageSection } from '../../pf';
 import { MANAGE_STORAGES } from '../storages/actions';
+import { useAwayNode } from '../storages/away';
 import { splitList, storageAddress } from '../storages/names';
 import { useStorages } from '../storages/use-storages';
 import { exitStatus, isRunning, objectOf, outcomeOf } from '../tasks/model';
@@ -56,7 +57,9 @@ const undrainForm = (id: string, state: Drain['state']): FormSpec => ({
 
 function Planner({ id }: { id: string }) {
   const { storages = [] } = useStorages();
-  const obstacle = useObstacle()(MANAGE_STORAGES);
+  const away = useAwayNode(storages.find((storage) => storage.id === id));
+  const unsure = away && t('nodeAway', { node: away });
+  const obstacle = useObstacle()(MANAGE_STORAGES) ?? unsure;
   const [to, setTo] = useQueryParam('to');
   const [dropsSnapshots, setDropsSnapshots] = useState(false);
   const wish = { to, ...(dropsSnapshots && { 'drop-snapshots': '1' }) };
@@ -69,6 +72,7 @@ function Planner({ id }: { id: string }) {
     }));
   return (
     <div className="stack">
+      {unsure && <StateText state="warning">{unsure}</StateText>}
       <Checkboxes
         name="to"
         label={t('targets')}

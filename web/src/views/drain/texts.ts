@@ -77,6 +77,12 @@ export const t = catalogue({
     '即使部分卷无法移动，也移动其余卷',
     'Перемістити решту, хоча деякі томи залишаться',
   ],
+  nodeAway: [
+    'Wait until {node} answers: its guests could lose their disks',
+    'Warten Sie, bis {node} antwortet: Seine Gäste könnten ihre Disks verlieren',
+    '请等待 {node} 恢复响应：其客户机可能会丢失磁盘',
+    'Дочекайтеся відповіді {node}: його машини можуть втратити диски',
+  ],
   someBlocked: [
     "Some volumes can't move",
     'Manche Volumes lassen sich nicht verschieben',

@@ -1,10 +1,11 @@
 // Which guests have a volume. All nodes are asked for this, so it arrives apart from the list.
 import { useMemo } from 'react';
-import { useApi, useCluster } from '../../api';
+import { useApi } from '../../api';
 import type { Volume, VolumeUse } from '../../api/types';
 import { word } from '../../i18n/words';
 import { StateText } from '../../parts/state';
 import { groupBy } from '../san/model';
+import { useAwayNode } from '../storages/away';
 import { guestLabel } from '../storages/names';
 import { isDiskContent, type Site } from './site';
 import { t } from './texts';
@@ -14,11 +15,7 @@ const POLL_MS = 10_000;
 
 /** `of` gives the most pressing use first, and undefined while they are not known. */
 export function useUses({ route, isWorking, storage }: Site) {
-  // Only a node itself knows the guests of its libvirt.
-  const away = useCluster().nodes.find(({ name, online }) => {
-    const row = storage.rows.find(({ node }) => node === name);
-    return storage.isShared && row?.state !== 'disabled' && (!online || !!row?.node_reason);
-  })?.name;
+  const away = useAwayNode(storage);
   const { data, error } = useApi<VolumeUse[]>(
     `${route}/uses`,
     {},
