@@ -7,6 +7,7 @@
 #define IN_FLIGHT (UINT64_C(32) << 20)   /* what QEMU may have allocated for requests that have not ended */
 #define WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
 #define STEP_SECONDS 10                  /* so that one guest holds the group's lock only now and then */
+#define STEP_DELAYS 50                   /* the same where LVM is slow, but this at most doubles a disk */
 #define STEP_FRACTION 16                 /* of the size: each step may add a segment to LVM's metadata */
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
@@ -32,7 +33,9 @@ uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
 
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
-        uint64_t step = MAX(p->step, MAX(STEP_SECONDS * f->rate, f->size / STEP_FRACTION));
+        uint64_t by_delay =
+                MIN(f->size, f->rate / 1000 * STEP_DELAYS * (MIN(p->delay_usec, USEC_PER_SEC) / USEC_PER_MSEC));
+        uint64_t step = MAX(MAX(p->step, by_delay), MAX(STEP_SECONDS * f->rate, f->size / STEP_FRACTION));
 
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p))
                 return 0;
