@@ -122,6 +122,7 @@ int dm_lookup(const char *vg, const char *lv, DmDevice *ret, struct storaged_err
 
                 d.exists = true;
                 d.is_suspended = info.suspended;
+                d.is_read_only = info.read_only;
                 d.major = info.major;
                 d.minor = info.minor;
                 d.n_open = info.open_count > 0 ? (unsigned) info.open_count : 0;

@@ -10,7 +10,7 @@
 
 typedef struct DmDevice {
         bool exists;
-        bool is_suspended;
+        bool is_suspended, is_read_only;
         bool is_error;         /* its table makes all I/O fail: the storage was lost */
         unsigned major, minor; /* /dev/dm-<minor> */
         unsigned n_open;

@@ -37,3 +37,5 @@ int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */
 void chain_drop_unused(Lvm *l, const char *volume);
+/* The devices of snapshots are read-only below a guest of libvirt. This lifts that once the guest has closed them. */
+void chain_unprotect(Lvm *l, STORAGED_VOL);

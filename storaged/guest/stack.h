@@ -7,7 +7,8 @@
  *
  *   check     fails if the guest would not survive a change, or not start again after it
  *   show      → {"layers": their paths, top down}
- *   pin       the paused guest opens the images by their links. The header of "above"? must name "backing"
+ *   pin       the paused guest opens the images by their links. The header of "above"? must name "backing".
+ *             With "links" reversed, it returns to the paths
  *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
  *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
  *   job       → {"state": running, ready or ended, "done", "total", "error"?}

@@ -206,13 +206,10 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
                struct storaged_error *err)
 {
         AUTO_JSON *owned = args;
-        json_object *links = json_ensure(owned, "links", json_object_new_object);
         int r = json_add_string(owned, "disk", d->device)
                         ?: json_add_string(owned, "volname", volid_get_file_name(d->volname));
         char name[32];
 
-        for (size_t i = 0; r >= 0 && i < d->layers.stored.n; i++)
-                r = json_add_string(links, d->layers.stored.items[i].path, d->layers.stored.items[i].link);
         if (r < 0)
                 return error_oom(err);
         (void) snprintf(name, sizeof(name), "stack-%s", op);
@@ -223,6 +220,21 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
 int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err)
 {
         return change_ask(j, c, d, op, json_object_new_object(), NULL, err);
+}
+
+int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
+                  struct storaged_error *err)
+{
+        AUTO_JSON *owned = args;
+        json_object *names = json_ensure(owned, "links", json_object_new_object);
+        bool pins = wanted == LAYERS_PINNED;
+        int r;
+
+        VEC_EACH (layer, &d->layers.stored)
+                if (json_add_string(names, pins ? layer->path : layer->link, pins ? layer->link : layer->path) < 0)
+                        return error_oom(err);
+        r = change_pause(j, c, err) ?: change_ask(j, c, d, "pin", TAKE(owned), NULL, err);
+        return r ?: change_resume(j, c, err);
 }
 
 int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err)

@@ -70,6 +70,9 @@ int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_err
 int change_pause(Job *j, Change *c, struct storaged_error *err);
 /* Only if we have paused it. */
 int change_resume(Job *j, Change *c, struct storaged_error *err);
+/* Pauses the guest, to make it LAYERS_PINNED or LAYERS_BY_PATH. Takes `args`: further ones of "pin". */
+int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
+                  struct storaged_error *err);
 
 /* --- live.c: adds or removes the snapshot under the running guest. Takes `change`. A removal has one disk. */
 int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
@@ -80,6 +83,8 @@ int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 /* --- settle.c */
 /* Frees the layers that were replaced, and the spare room of that snapshot. A failure is only logged. */
 void settle_space(Job *j, Change *c, const char *image);
+/* For volumes that agree with the guest: one of libvirt returns to their paths, and the journal is removed. */
+int settle_finish(Job *j, Change *c, struct storaged_error *err);
 /* Makes the volumes agree with what the guest has open, resumes it, and removes the journal. */
 int settle_change(Job *j, Change *c, struct storaged_error *err);
 /* Repeats that in the background until it succeeds. Takes `c`. */

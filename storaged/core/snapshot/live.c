@@ -41,13 +41,12 @@ static int begin(Job *j, Change *c, struct storaged_error *err)
 
 static int pin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
-        int r = change_pause(j, c, err);
+        int r = change_reopen(j, c, d, LAYERS_PINNED, json_object_new_object(), err) ?: change_read_open(j, c, d, err);
 
-        r = r ?: change_tell(j, c, d, "pin", err) ?: change_read_open(j, c, d, err);
         if (r >= 0 && layers_match(&d->layers) != LAYERS_PINNED)
                 return error_set(err, -EIO, "guest %s has not reopened volume '%s:%s': try again", c->id, d->storage,
                                  d->volname);
-        return r ?: change_resume(j, c, err);
+        return r;
 }
 
 static int add_overlay(Job *j, Change *c, ChangeDisk *d, json_object *overlays, struct storaged_error *err)
@@ -91,7 +90,7 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
                         r = pin_disk(j, c, d, err);
         if (r >= 0)
                 r = c->action == SNAPSHOT_ADD ? add_snapshot(j, c, err) : merge_run(j, c, limit, err);
-        if (r >= 0 && c->action == SNAPSHOT_ADD && change_forget(j, c, &why) >= 0)
+        if (r >= 0 && c->action == SNAPSHOT_ADD && settle_finish(j, c, &why) >= 0)
                 return 0;
         if (r < 0) /* else the task must still be able to stop at the next disk */
                 job_undo(j);

@@ -13,11 +13,8 @@ static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, st
 {
         int r = 0;
 
-        if (c->guest.owner == GUEST_LIBVIRT) {
-                r = change_pause(j, c, err);
-                r = r ?: change_ask(j, c, d, "pin", TEXTS("above", above, "backing", c->child_file), NULL, err);
-                r = r ?: change_resume(j, c, err);
-        }
+        if (c->guest.owner == GUEST_LIBVIRT)
+                r = change_reopen(j, c, d, LAYERS_PINNED, TEXTS("above", above, "backing", c->child_file), err);
         return r ?: change_step(j, c, d, "replace", c->name, err);
 }
 
@@ -61,6 +58,35 @@ void settle_space(Job *j, Change *c, const char *image)
                                 why.text);
 }
 
+static int unpin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
+{
+        int r = change_tell(j, c, d, "tidy", err) ?: change_read_layers(j, c, d, err);
+
+        if (r >= 0 && layers_match(&d->layers) == LAYERS_PINNED)
+                r = change_fault("snap.unpinning", err)
+                            ?: change_reopen(j, c, d, LAYERS_BY_PATH, json_object_new_object(), err);
+        return r;
+}
+
+int settle_finish(Job *j, Change *c, struct storaged_error *err)
+{
+        int r = 0;
+
+        CHANGE_EACH_DISK (d, c) {
+                if (r < 0 || c->guest.owner != GUEST_LIBVIRT)
+                        break;
+                r = guest_process_has_ended(c->process, 0) ? 0 : unpin_disk(j, c, d, err);
+                if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
+                        if (!c->is_cut_short)
+                                settle_closed(j, c, d);
+                        r = job_check_stop(j, err);
+                }
+        }
+        if (r >= 0 && !guest_process_has_ended(c->process, 0))
+                r = change_resume(j, c, err);
+        return r ?: change_forget(j, c, err);
+}
+
 int settle_change(Job *j, Change *c, struct storaged_error *err)
 {
         int r = 0;
@@ -79,7 +105,7 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
                 r = change_resume(j, c, err);
         if (r >= 0 && !c->is_cut_short)
                 settle_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
-        return r ?: change_fault("merge.removed", err) ?: change_forget(j, c, err);
+        return r ?: change_fault("merge.removed", err) ?: settle_finish(j, c, err);
 }
 
 /* --- in the background */

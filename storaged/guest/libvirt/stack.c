@@ -6,12 +6,16 @@
  *
  * libvirt applies each of these steps to the stored definition, too, if that has the same path. So for this time the
  * definition spells the path with a DETOUR. A guest that is started from it gets the same disk.
+ *
+ * The links are given up in the same way when a change ends. Otherwise libvirt would leave its users' own overlays and
+ * copies out of the definition.
  */
 #include "guest/libvirt/stack.h"
 
 #include <libxml/parser.h>
 #include <poll.h>
 
+#include "base/blockdev.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/macro.h"
@@ -19,6 +23,7 @@
 #include "guest/place.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/layer-link.h"
 
 #define PARKING "/var/lib/libvirt/images"
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
@@ -74,6 +79,11 @@ static xmlNode *find_disk(const Stack *s, xmlDoc *doc)
                 if (str_eq(get_target(disk), s->disk))
                         return disk;
         return NULL;
+}
+
+static bool is_link(const xmlNode *layer)
+{
+        return str_skip(get_path(layer), LAYER_LINKS "/");
 }
 
 static int read_disk(Stack *s)
@@ -277,6 +287,20 @@ static int park(Stack *s)
         return r ?: push(s, overlays, false) ?: read_disk(s);
 }
 
+/* As the hook does at a start. While they are open by their links, we may have to write to them. */
+static int protect_snapshots(const Stack *s)
+{
+        LAYER_EACH (layer, xml_child(s->top, "backingStore")) {
+                const char *path = get_path(layer);
+                bool is_snapshot = xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(path), "snap_vm-");
+                int r = is_snapshot || is_link(layer) ? blockdev_set_read_only(path, is_snapshot) : 0;
+
+                if (r < 0)
+                        return error_set(s->err, r, "can't change the read-only flag of %s: %s", path, strerror(-r));
+        }
+        return 0;
+}
+
 /* If somebody has resumed the guest meanwhile, this also saves what it has written. */
 static int unpark(Stack *s)
 {
@@ -290,7 +314,7 @@ static int unpark(Stack *s)
                 return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s->parking); i++)
                 (void) unlink(s->parking[i]); /* libvirt refuses one that is in its way */
-        return r ?: respell_definition(s, false);
+        return r ?: respell_definition(s, false) ?: protect_snapshots(s);
 }
 
 static int copy_onto_links(Stack *s)
@@ -350,9 +374,23 @@ static int op_pin(Stack *s)
         return r ?: unpark(s);
 }
 
+/* A backup has begun in the middle of our change. Its job is not ours to cancel. */
+static int refuse_foreign_overlay(const Stack *s)
+{
+        if (is_link(s->top) || is_parked(s))
+                return 0;
+        LAYER_EACH (layer, s->top)
+                if (is_link(layer))
+                        return error_set(s->err, -EBUSY,
+                                         "its definition lacks the overlay %s: merge that with `virsh blockcommit "
+                                         "--active --shallow --pivot` before the guest stops",
+                                         get_path(s->top));
+        return 0;
+}
+
 static int op_tidy(Stack *s)
 {
-        int r = virDomainIsActive(s->domain) == 0 ? 0 : end_job(s, false);
+        int r = virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, false);
 
         return r ?: unpark(s);
 }

@@ -110,6 +110,46 @@ class Live(SnapshotCase):
         self.assertIn(guest.disk, guest.virsh("dumpxml"))
 
 
+class Backups(SnapshotCase):
+    """libvirt's own overlays and block jobs, on a disk with snapshots."""
+
+    def overlay(self, guest):
+        path = f"/var/lib/libvirt/images/{guest.name}.backup"
+        self.run_on(1, f"rm -f {path}")
+        guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={path}")
+        return path
+
+    def back_up(self, guest):
+        self.assertIn(self.overlay(guest), guest.virsh("domblklist", "--inactive"))
+        guest.writes_on()
+        self.refused(1, f"virsh blockcommit {guest.name} vda --active --pivot", "not writable")
+        guest.virsh("blockcommit", "vda --active --shallow --pivot")
+        self.assertIn(guest.disk, guest.virsh("domblklist", "--inactive"))
+
+    def test_a_backup_cannot_overwrite_a_snapshot(self):
+        guest = self.guest(Domain)
+        self.snapshot(guest, "add", "s1")
+        count = guest.count("s1")
+        self.back_up(guest)
+        guest.virsh("managedsave")
+        guest.virsh("start")
+        self.back_up(guest)
+        self.assertEqual(guest.count("s1"), count)
+        self.snapshot(guest, "remove", "s1")
+        self.stop_and_check(guest)
+
+    def test_a_change_waits_for_a_backup_that_began_in_its_middle(self):
+        guest = self.guest(Domain)
+        self.die_at("snap.unpinning", f"pvesm snapshot add {guest.volume} s1")
+        path = self.overlay(guest)
+        self.restart_storaged()
+        wait_until(lambda: self.on(1, f"grep 'lacks the overlay {path}' /run/storaged.log")[0] == 0, "the warning", PATIENCE, 1)
+        guest.virsh("blockcommit", "vda --active --shallow --pivot")
+        self.wait_settled()
+        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        self.stop_and_check(guest)
+
+
 class Stopped(SnapshotCase):
     def test_a_saved_guest_resumes_on_the_new_layers(self):
         guest = self.guest(Domain)
@@ -134,15 +174,6 @@ class Stopped(SnapshotCase):
         self.run_on(1, f"virsh undefine {guest.name}; {add}")
         self.refused(1, "virsh create /run/fixed.xml", "does not match its snapshots")
         self.run_on(1, f"virsh define {xml}")
-
-    def test_a_guest_does_not_start_without_libvirts_overlay(self):
-        guest, overlay = self.guest(Domain), "/var/lib/libvirt/images/backup.qcow2"
-        guest.freeze()
-        self.snapshot(guest, "add", "s1")
-        guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={overlay}")
-        guest.virsh("destroy")
-        self.refused(1, f"virsh start {guest.name}", f"its newest data was in the overlay {overlay}")
-        self.run_on(1, f"rm {overlay} /var/lib/storaged/saved/overlay*; virsh start {guest.name}")
 
     def test_a_clone_does_not_start_without_its_template(self):
         guest = self.guest(Domain)

@@ -191,28 +191,6 @@ class Hook(DaemonTest):
             for operation in ("restore", "prepare"):
                 self.assertEqual(self.hook("n1", operation, "begin", "-", xml=domain(*above, top, s1)).out, "")
 
-    def test_the_note_of_an_overlay_ends_with_its_merge(self):
-        disk, volume = "<domain><devices><disk>{}</disk></devices></domain>", "<source dev='/dev/vg/vm-1-disk-0.qcow2'/>"
-        overlaid = disk.format("<source file='/backup.qcow2'/><backingStore>{}</backingStore>")
-        self.hook("n1", "release", "end", "-", xml=overlaid.format("<source dev='/dev/storaged/layers/vg@vm-1-disk-0.qcow2@1'/>"))
-        for _ in range(2):
-            self.assertIn("/backup.qcow2", self.hook("n1", "prepare", "begin", "-", xml=disk.format(volume), check=False).err)
-            self.hook("n1", "release", "end", "-", xml=disk.format(volume))
-        for operation in ("prepare", "started"):
-            self.hook("n1", operation, "begin", "-", xml=overlaid.format(volume))
-        self.hook("n1", "release", "end", "-", xml=disk.format(volume))
-        self.hook("n1", "prepare", "begin", "-", xml=disk.format(volume))
-
-    def test_a_damaged_note_of_an_overlay_only_refuses_a_start(self):
-        xml = "<domain><devices><disk><source dev='/dev/vg/lv'/></disk></devices></domain>"
-        folder = self.tmp + "/n1/var/lib/storaged/saved"
-        os.makedirs(folder, exist_ok=True)
-        for text in ("", "{}", "[1]"):
-            with open(folder + "/overlay%2Fdev%2Fvg%2Flv.json", "w") as f:
-                f.write(text)
-            self.hook("n1", "started", "begin", "-", xml=xml)
-            self.assertIn("the note is damaged", self.hook("n1", "prepare", "begin", "-", xml=xml, check=False).err)
-
     def test_what_is_not_ours(self):
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain><devices/></domain>").rc, 0)
         self.assertEqual(self.hook("n1", "prepare", "begin", "-", xml="<domain>", check=False).rc, 1)
