@@ -71,6 +71,8 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
         r = thin_end(l, k->lv, &end, err) ?: measure_copy(l, k, &needed, err);
         if (r < 0 || needed + MAX(l->state.extent, end / 100 * GAIN_MIN_PERCENT) > end)
                 return r;
+        if (lvm_round_up(l, needed + spare) >= vg_find(&l->state, k->lv)->bytes)
+                return 0; /* with its spare room, the copy would be no smaller */
         replace_name_copy(vol, copy);
         r = lvm_before(l, "reclaim.before", err);
         r = r ?: thin_make(l, copy, vol->vmid, k->bytes, vol->name, needed + MAX(spare, l->state.extent), err);
