@@ -119,7 +119,7 @@ class Node(ThinCase):  # type: ignore[misc]
 
     def idle(self, record: Record, count: int, seconds: int) -> None:
         self.set_step(16)
-        without = self.inside(f"load {seconds // 2}")
+        without = self.inside(f"load {seconds // 8}")
         self.inside(f"multiply 100 {count}")
         self.sh("pvesm activate ibm:vm-300-disk-1.qcow2")
         self.inside(f"attach {count}")
@@ -142,6 +142,6 @@ def figures(b: Any, record: Record) -> None:
         node.speed(record, 1 if b.quick else 3, lvextend)
         node.crowd(record, 20)
         node.space(record)
-        node.idle(record, 100 if b.quick else 500, 120)
+        node.idle(record, *((100, 120) if b.quick else (500, 250)))  # long enough to include one listing of the disks
     finally:
         Node.tearDownClass()

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 
 #define THIN_POLL_USEC (200 * USEC_PER_MSEC)
-#define THIN_POLL_IDLE_USEC (500 * USEC_PER_MSEC)
+#define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
 
 /* Of a storage, on this node. */
 typedef struct ThinPace {

@@ -14,6 +14,7 @@
 #include "wire/json-rows.h"
 
 #define LIST_INTERVAL_USEC (120 * USEC_PER_SEC) /* for what was changed with LVM's own commands */
+#define LIST_DISK_USEC (USEC_PER_SEC / 2)       /* at least that for each disk, which bounds the cost */
 #define LIST_RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_USEC USEC_PER_SEC
 
@@ -84,6 +85,7 @@ static void list_disks(Job *j, ThinStorage *s)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         AUTO_JSON *answer = NULL;
+        uint64_t interval;
         int r;
 
         s->list_usec = UINT64_MAX;
@@ -97,8 +99,9 @@ static void list_disks(Job *j, ThinStorage *s)
                 log_warning("can't list the thin disks of storage '%s': %s", s->id, err.text);
         s->pace.step = json_get_uint(answer, "step", s->pace.step);
         s->has_locks = json_get_bool(answer, "locks", s->has_locks);
+        interval = MAX(LIST_INTERVAL_USEC, c->thin->disks.n * LIST_DISK_USEC);
         if (r < 0 || json_get_bool(answer, "images", false))
-                s->list_usec = MIN(s->list_usec, now_usec() + (r < 0 ? LIST_RETRY_USEC : LIST_INTERVAL_USEC));
+                s->list_usec = MIN(s->list_usec, now_usec() + (r < 0 ? LIST_RETRY_USEC : interval));
         else
                 s->worker = worker_free(s->worker);
 }
