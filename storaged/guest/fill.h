@@ -12,6 +12,7 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
 /*
  * `disks` is {DEVICE: {"threshold": set unless it is 0, "policy": "never-pauses" is wanted}}. Returns {"state",
  * "disks": {DEVICE: {"end", "never-pauses"?, "alert"?: its name in events}}} for the top layers of writable drives.
+ * libvirt also reports lower layers, with "above": the size of their overlays.
  */
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
 /*

@@ -7,7 +7,7 @@ $(B)/storaged-guest: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/*.c))
 
 $(B)/obj/storaged/guest/libvirt/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
 $(B)/storaged-libvirt: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guest/libvirt/*.c) storaged/guest/place.c storaged/guest/lookup.c) $(B)/libstoraged.a
-	$(link) $^ -lvirt -lxml2 -lpthread $(LIBS_WORKER)
+	$(link) $^ -lvirt-qemu -lvirt -lxml2 -lpthread $(LIBS_WORKER)
 
 all: $(B)/storaged-relay
 $(B)/storaged-relay: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/relay/*.c)) $(B)/libstoraged.a

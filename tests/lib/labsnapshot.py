@@ -85,7 +85,7 @@ class Domain(Drive):
                         for letter, disk in zip("ab", self.disks))
         (self.share / f"{self.name}.xml").write_text(
             f"<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>{self.name}</name><memory unit='MiB'>16</memory>"
-            f"<os><type arch='x86_64' machine='pc'>hvm</type><boot dev='hd'/></os><devices>{disks}"
+            f"<os><type arch='x86_64' machine='pc'>hvm</type><boot dev='hd'/></os><features><acpi/></features><devices>{disks}"
             f"<serial type='file'><source path='/share/{self.name}.serial' append='on'/></serial>"
             "<controller type='usb' model='none'/><memballoon model='none'/></devices></domain>")
         test.run_on(1, f"pvesm activate {self.volume}; qemu-io -c 'write -s /share/{self.name}.img 0 512' {self.disk};"
@@ -137,6 +137,11 @@ class SnapshotCase(ThinCase):
         self.on(guest.n, f"virsh undefine {guest.name}")
         self.wait_settled(guest.n)
         self.run_on(guest.n, "; ".join(f"pvesm free {v}" for v in guest.volumes))
+
+    def add_files(self):
+        self.run_on(1, "test -d /mnt/files || { lvcreate -qy -n files -L 1G ibm; mke2fs -qt ext4 /dev/ibm/files; mkdir /mnt/files;"
+                       " mount /dev/ibm/files /mnt/files; pvesm add dir files --path /mnt/files --content images; }")
+        return "files"
 
     def snapshot(self, guest, action, name):
         return self.run_on(1, f"pvesm guest snapshot {action} {guest.name} {name}")

@@ -227,6 +227,7 @@ int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, js
 {
         AUTO_JSON *owned = args;
         json_object *names = json_ensure(owned, "links", json_object_new_object);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool pins = wanted == LAYERS_PINNED;
         int r;
 
@@ -234,6 +235,8 @@ int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, js
                 if (json_add_string(names, pins ? layer->path : layer->link, pins ? layer->link : layer->path) < 0)
                         return error_oom(err);
         r = change_pause(j, c, err) ?: change_ask(j, c, d, "pin", TAKE(owned), NULL, err);
+        if (r < 0 && c->has_paused && change_tell(j, c, d, "tidy", &ignored) >= 0)
+                (void) change_resume(j, c, &ignored); /* it need not wait for the next attempt */
         return r ?: change_resume(j, c, err);
 }
 

@@ -185,6 +185,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->written -= MIN(f->written, json_get_uint(asked, "written", 0));
         f->is_exact |= d->is_measured && end > f->end;
         f->end = MAX(f->end, end);
+        f->above = json_get_uint(row, "above", 0);
         d->is_written = d->is_drive = true;
         d->is_cached = json_get_bool(row, "cached", false);
         d->is_policy_known |= json_get(row, "never-pauses") != NULL;

@@ -14,7 +14,7 @@
 
 static uint64_t get_used(const ThinFill *f)
 {
-        return f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end;
+        return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);
 }
 
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)

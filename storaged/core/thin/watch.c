@@ -20,6 +20,7 @@
 #define FIRST_DELAY_USEC USEC_PER_SEC        /* assumed until an extension was measured */
 #define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
+#define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
 #define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
 
 static int by_device(const void *key, const void *item)
@@ -59,6 +60,22 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
         d->n_pages = n_pages;
 }
 
+/* During a backup a guest of libvirt writes to an overlay. No event tells of that, and the merge can't wait for room.
+ */
+static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
+{
+        uint64_t written;
+
+        if (thin_guest_get_agent(g) != AGENT_LIBVIRT || now - g->counted_usec < OVERLAY_POLL_USEC)
+                return;
+        g->counted_usec = now;
+        written = guest_process_get_written((pid_t) g->process.pid);
+        if (written >= g->written + step / 4 && fault_point("thin.poll") == 0) {
+                g->written = written;
+                thin_look_at(g, now);
+        }
+}
+
 static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MAX], uint64_t now)
 {
         uint64_t usec = now - c->thin->counted_usec;
@@ -78,6 +95,8 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
         }
         if (d->guest && d->is_cached && !(d->guest->is_heard && d->alert[0]))
                 count_cached(c->thin, d, now);
+        if (d->guest)
+                count_overlays(d->guest, d->storage->pace.step, now);
         d->n_reads = stats[STAT_READS];
         d->n_writes = stats[STAT_WRITES];
         d->n_sectors = stats[STAT_SECTORS_WRITTEN];

@@ -30,11 +30,12 @@ typedef struct ThinStorage {
 } ThinStorage;
 
 typedef struct ThinGuest {
-        Guest process;        /* without its needs */
-        char *events;         /* the socket of a monitor that is ours alone; or NULL */
-        uint64_t due_usec;    /* when to ask it; 0: not at all */
-        uint64_t asked_usec;  /* when that last began */
-        uint64_t answer_usec; /* when it last answered */
+        Guest process;                  /* without its needs */
+        char *events;                   /* the socket of a monitor that is ours alone; or NULL */
+        uint64_t due_usec;              /* when to ask it; 0: not at all */
+        uint64_t asked_usec;            /* when that last began */
+        uint64_t answer_usec;           /* when it last answered */
+        uint64_t written, counted_usec; /* by its process, when that last made us ask; when it was last read */
         bool has_disks, is_being_asked, is_heard;
         bool is_arriving;
         bool is_admitted; /* it was running before we could have refused it, or we have refused it once */

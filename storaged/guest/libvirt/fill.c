@@ -3,6 +3,7 @@
 #include "guest/libvirt/fill.h"
 
 #include "guest/fill.h"
+#include "guest/libvirt/stack.h"
 #include "host/guest-process.h"
 #include "wire/json-rows.h"
 
@@ -24,7 +25,8 @@ static bool is_free(virDomain *domain)
         return virDomainGetJobInfo(domain, &job) == 0 && job.type == VIR_DOMAIN_JOB_NONE;
 }
 
-static int add_policy(virDomain *domain, const char *slot, json_object *row)
+/* Once for each disk. No hook has seen one that was hot-plugged. */
+static int admit_disk(virDomain *domain, const char *slot, json_object *row)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
@@ -32,9 +34,25 @@ static int add_policy(virDomain *domain, const char *slot, json_object *row)
         if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
                 return 0; /* we are asked again */
         DISK_EACH (disk, doc)
-                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot))
+                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0)
                         return json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk));
         return 0;
+}
+
+/* The layers of a drive have its name, and come from the top down. */
+static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, const char *drive)
+{
+        const virTypedParameter *name;
+        uint64_t sum = 0;
+
+        while (i-- > 0 && (name = get_field(stats, i, "name")) && str_eq(name->value.s, drive)) {
+                const virTypedParameter *path = get_field(stats, i, "path");
+                const virTypedParameter *size =
+                        get_field(stats, i, path && str_skip(path->value.s, "/dev/") ? "allocation" : "physical");
+
+                sum += size && size->value.ul > 0 ? size->value.ul : 1;
+        }
+        return sum;
 }
 
 static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object *disks, json_object *rows)
@@ -42,7 +60,7 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
         const virTypedParameter *name = get_field(stats, i, "name"), *path = get_field(stats, i, "path");
         const virTypedParameter *end = get_field(stats, i, "allocation");
         char device[GUEST_DEVICE_SIZE];
-        uint64_t threshold;
+        uint64_t threshold, above;
         json_object *row;
 
         if (!name || !path || !end || !str_skip(path->value.s, "/dev/") ||
@@ -50,13 +68,14 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
                 return 0;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
         row = json_ensure(rows, device, json_object_new_object);
-        if (threshold > 0 && is_free(stats->dom) &&
+        above = measure_overlays(stats, i, name->value.s);
+        if (threshold > 0 && above == 0 && is_free(stats->dom) &&
             virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0 &&
             json_add_string(row, "alert", name->value.s) < 0)
                 return -ENOMEM;
-        if (json_get_bool(json_get(disks, device), "policy", false) && add_policy(stats->dom, name->value.s, row) < 0)
+        if (json_get_bool(json_get(disks, device), "policy", false) && admit_disk(stats->dom, name->value.s, row) < 0)
                 return -ENOMEM;
-        return json_add_uint(row, "end", end->value.ul);
+        return json_add_uint(row, "end", end->value.ul) ?: json_add_uint(row, "above", above);
 }
 
 /* In QEMU's words. */
@@ -75,6 +94,7 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
         AUTO_JSON *answer = json_object_new_object();
         json_object *rows = json_ensure(answer, "disks", json_object_new_object);
         virDomain *domains[] = { domain, NULL };
+        const unsigned flags = VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT | VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING;
         int state, reason, r;
         unsigned n = 0;
 
@@ -82,8 +102,7 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
                 return domain_fail("read the state", err);
         if (state == VIR_DOMAIN_SHUTOFF)
                 return error_set(err, -ESRCH, "it is no longer running");
-        if (virDomainListGetStats(domains, VIR_DOMAIN_STATS_BLOCK, &stats, VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT) <
-            1)
+        if (virDomainListGetStats(domains, VIR_DOMAIN_STATS_BLOCK, &stats, flags) < 1)
                 return domain_fail("read the statistics of its disks", err);
         (void) virTypedParamsGetUInt(stats[0]->params, stats[0]->nparams, "block.count", &n);
         r = json_add_string(answer, "state", name_state(state, reason));

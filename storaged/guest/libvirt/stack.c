@@ -12,6 +12,7 @@
  */
 #include "guest/libvirt/stack.h"
 
+#include <libvirt/libvirt-qemu.h>
 #include <libxml/parser.h>
 #include <poll.h>
 
@@ -287,18 +288,28 @@ static int park(Stack *s)
         return r ?: push(s, overlays, false) ?: read_disk(s);
 }
 
-/* As the hook does at a start. While they are open by their links, we may have to write to them. */
-static int protect_snapshots(const Stack *s)
+static bool is_snapshot(const xmlNode *layer)
 {
-        LAYER_EACH (layer, xml_child(s->top, "backingStore")) {
-                const char *path = get_path(layer);
-                bool is_snapshot = xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(path), "snap_vm-");
-                int r = is_snapshot || is_link(layer) ? blockdev_set_read_only(path, is_snapshot) : 0;
+        return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(get_path(layer)), "snap_vm-");
+}
+
+/* While snapshots are open by their links, we may have to write to them. */
+static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged_error *err)
+{
+        LAYER_EACH (layer, xml_child(disk, "backingStore")) {
+                bool applies = is_read_only ? is_snapshot(layer) : is_link(layer);
+                int r = applies ? blockdev_set_read_only(get_path(layer), is_read_only) : 0;
 
                 if (r < 0)
-                        return error_set(s->err, r, "can't change the read-only flag of %s: %s", path, strerror(-r));
+                        return error_set(err, r, "can't change the read-only flag of %s: %s", get_path(layer),
+                                         strerror(-r));
         }
         return 0;
+}
+
+int stack_protect(const xmlNode *disk, struct storaged_error *err)
+{
+        return set_read_only(disk, true, err);
 }
 
 /* If somebody has resumed the guest meanwhile, this also saves what it has written. */
@@ -314,7 +325,7 @@ static int unpark(Stack *s)
                 return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s->parking); i++)
                 (void) unlink(s->parking[i]); /* libvirt refuses one that is in its way */
-        return r ?: respell_definition(s, false) ?: protect_snapshots(s);
+        return r ?: respell_definition(s, false) ?: set_read_only(s->top, false, s->err) ?: stack_protect(s->top, s->err);
 }
 
 static int copy_onto_links(Stack *s)
@@ -362,6 +373,42 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         return r;
 }
 
+/*
+ * After a cancelled merge, QEMU 7.2 keeps its base open for writing, so that it can't be opened a second time. libvirt
+ * has no call against that. It marks the guest as tainted by this one, so it is only for a second attempt.
+ */
+static int drop_write_lock(const Stack *s, const xmlNode *layer)
+{
+        const char *index = xml_get(layer, "index") ?: "", *below = xml_get(xml_child(layer, "backingStore"), "index");
+        AUTO(freep) char *command = NULL, *answer = NULL;
+        char backing[64] = "null";
+        int r;
+
+        if (below)
+                (void) snprintf(backing, sizeof(backing), "\"libvirt-%s-format\"", below);
+        r = str_printf(&command,
+                       "{\"execute\":\"blockdev-reopen\",\"arguments\":{\"options\":[{\"driver\":\"qcow2\","
+                       "\"node-name\":\"libvirt-%s-format\",\"file\":\"libvirt-%s-storage\","
+                       "\"read-only\":true,\"backing\":%s}]}}",
+                       index, index, backing);
+        return r ?: check_call(s, virDomainQemuMonitorCommand(s->domain, command, &answer, 0), "reopen the disk");
+}
+
+static int reopen_layers(Stack *s)
+{
+        int r = copy_onto_links(s);
+
+        if (r >= 0 || !strstr(s->err->text, "\"write\" lock"))
+                return r;
+        r = 0;
+        /* The first is the disk's top, which parking has made read-only. */
+        LAYER_EACH (layer, xml_child(xml_child(s->top, "backingStore"), "backingStore"))
+                if (is_link(layer) || is_snapshot(layer))
+                        r = r ?: drop_write_lock(s, layer);
+        (void) unlink(s->parking[1]);
+        return r ?: copy_onto_links(s);
+}
+
 static int op_pin(Stack *s)
 {
         const char *above = json_get_string(s->args, "above");
@@ -370,7 +417,7 @@ static int op_pin(Stack *s)
         if (r >= 0 && above)
                 r = set_backing(s, above, json_get_string(s->args, "backing"));
         if (r >= 0)
-                r = fault_point("snap.parked") ?: copy_onto_links(s);
+                r = fault_point("snap.parked") ?: reopen_layers(s);
         return r ?: unpark(s);
 }
 

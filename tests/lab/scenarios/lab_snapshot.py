@@ -85,11 +85,6 @@ class Live(SnapshotCase):
         self.snapshot(guest, "remove", "s1")
         self.stop_and_check(guest)
 
-    def add_files(self):
-        self.run_on(1, "test -d /mnt/files || { lvcreate -qy -n files -L 1G ibm; mke2fs -qt ext4 /dev/ibm/files; mkdir /mnt/files;"
-                       " mount /dev/ibm/files /mnt/files; pvesm add dir files --path /mnt/files --content images; }")
-        return "files"
-
     def moves(self, guest):
         self.snapshot(guest, "add", "s1")
         self.run_on(1, f"pvesm move {guest.volume} {self.add_files()} --format qcow2 --delete 1 --drop-snapshots 1")
@@ -113,8 +108,8 @@ class Live(SnapshotCase):
 class Backups(SnapshotCase):
     """libvirt's own overlays and block jobs, on a disk with snapshots."""
 
-    def overlay(self, guest):
-        path = f"/var/lib/libvirt/images/{guest.name}.backup"
+    def overlay(self, guest, folder="/var/lib/libvirt/images"):
+        path = f"{folder}/{guest.name}.backup"
         self.run_on(1, f"rm -f {path}")
         guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={path}")
         return path
@@ -136,6 +131,45 @@ class Backups(SnapshotCase):
         self.back_up(guest)
         self.assertEqual(guest.count("s1"), count)
         self.snapshot(guest, "remove", "s1")
+        self.stop_and_check(guest)
+
+    def test_a_guest_that_dies_in_a_backup_starts_on_its_overlay(self):
+        guest = self.guest(Domain)
+        self.snapshot(guest, "add", "s1")
+        path = self.overlay(guest)
+        guest.kill()
+        guest.start(1)
+        self.assertIn(path, guest.virsh("domblklist"))
+        guest.virsh("blockcommit", "vda --active --shallow --pivot")
+        self.stop_and_check(guest)
+
+    def test_a_disk_has_room_before_its_overlay_is_merged(self):
+        self.run_on(1, "pvesm set ibm --thin-step 16")
+        self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
+        guest = self.guest(Domain)
+        guest.freeze()
+        self.overlay(guest, "/mnt/" + self.add_files())
+        guest.virsh("qemu-monitor-command", """--hmp 'qemu-io -d virtio-disk0/virtio-backend "write 512M 64M"'""")
+        wait_until(lambda: self.lv_sizes()[os.path.basename(guest.disk)] > 72 << 20, "the volume grows", PATIENCE, 2)
+        guest.virsh("blockcommit", "vda --active --shallow --pivot")
+        self.assertIn(guest.disk, guest.virsh("domblklist"))
+
+    def test_the_snapshots_of_a_hot_plugged_disk_are_protected(self):
+        guest, volume = self.guest(Domain), self.alloc(1, 901, "1G")
+        guest.freeze()
+        guest.volumes.append(volume)
+        self.run_on(1, f"pvesm snapshot add {volume} s1; pvesm activate {volume}")
+        guest.virsh("attach-disk", "/dev/ibm/vm-901-disk-0.qcow2 vdb --subdriver qcow2")
+        wait_until(lambda: self.run_on(1, "blockdev --getro /dev/ibm/snap_vm-901-disk-0_s1.qcow2") == "1", "read-only", PATIENCE, 1)
+
+    def test_a_cancelled_merge_returns_the_guest_to_its_paths(self):
+        guest = self.guest(Domain)
+        self.snapshot(guest, "add", "s1")
+        self.die_at("merge.started", f"pvesm snapshot remove {guest.volume} s1")
+        self.restart_storaged()
+        wait_until(lambda: len(self.layers(guest)) == 1, "the removal continues", PATIENCE, 2)
+        self.wait_settled()
+        self.assertIn(guest.disk, guest.virsh("domblklist"))
         self.stop_and_check(guest)
 
     def test_a_change_waits_for_a_backup_that_began_in_its_middle(self):
