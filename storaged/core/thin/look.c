@@ -180,7 +180,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
                 return;
         }
         end = json_get_uint(row, "end", 0);
-        if (f->is_exact && end > f->end)
+        if (f->is_exact && end > f->end && f->above == 0)
                 f->rate = thin_raise_rate(f->rate, end - f->end, usec);
         f->written -= MIN(f->written, json_get_uint(asked, "written", 0));
         f->is_exact |= d->is_measured && end > f->end;

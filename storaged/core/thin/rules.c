@@ -4,11 +4,10 @@
 
 #include <sys/param.h>
 
-#define IN_FLIGHT (UINT64_C(32) << 20)   /* what QEMU may have allocated for requests that have not ended */
-#define WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
-#define STEP_SECONDS 10                  /* so that one guest holds the group's lock only now and then */
-#define STEP_DELAYS 50                   /* the same where LVM is slow, but this at most doubles a disk */
-#define STEP_FRACTION 16                 /* of the size: each step may add a segment to LVM's metadata */
+#define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
+#define STEP_SECONDS 10                /* so that one guest holds the group's lock only now and then */
+#define STEP_DELAYS 50                 /* the same where LVM is slow, but this at most doubles a disk */
+#define STEP_FRACTION 16               /* of the size: each step may add a segment to LVM's metadata */
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
@@ -53,7 +52,7 @@ bool thin_needs_look(const ThinFill *f, const ThinPace *p)
 
         if (!f->is_exact)
                 distance = MIN(distance, thin_get_margin(f, p) / 4);
-        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * WRITE_COST >= distance;
+        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * THIN_WRITE_COST >= distance;
 }
 
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec)

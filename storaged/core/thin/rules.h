@@ -8,6 +8,7 @@
 
 #define THIN_POLL_USEC (200 * USEC_PER_MSEC)
 #define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
+#define THIN_WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
 
 /* Of a storage, on this node. */
 typedef struct ThinPace {

@@ -48,6 +48,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         }
         if (d->guest && (size != d->fill.size || limit != d->fill.limit)) {
                 d->fill.is_exact = false;
+                d->is_written &= limit == d->fill.limit; /* its guest may have been stopped for the resize */
                 thin_look_at(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");

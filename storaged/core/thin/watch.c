@@ -70,7 +70,7 @@ static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
                 return;
         g->counted_usec = now;
         written = guest_process_get_written((pid_t) g->process.pid);
-        if (written >= g->written + step / 4 && fault_point("thin.poll") == 0) {
+        if ((written - g->written) / PAGE * THIN_WRITE_COST >= step && fault_point("thin.poll") == 0) {
                 g->written = written;
                 thin_look_at(g, now);
         }
@@ -89,7 +89,8 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 
                 d->fill.n_writes += stats[STAT_WRITES] - d->n_writes;
                 d->fill.written += bytes;
-                d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
+                if (d->fill.above == 0) /* else it is a merge, whose size is known */
+                        d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
                 d->is_written = true;
                 c->thin->busy_usec = now;
         }
