@@ -60,8 +60,7 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
         d->n_pages = n_pages;
 }
 
-/* During a backup a guest of libvirt writes to an overlay. No event tells of that, and the merge can't wait for room.
- */
+/* During a backup a libvirt guest writes to an overlay. No event tells of that, and the merge can't wait for room. */
 static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
 {
         uint64_t written;
