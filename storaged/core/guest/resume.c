@@ -8,6 +8,7 @@
 
 #include <sys/param.h>
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
@@ -335,7 +336,7 @@ static int look(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         c->resume_looked_usec = now_usec();
-        r = examine(j, &round, err);
+        r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
         if (round.paused.n > 0)

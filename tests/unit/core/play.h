@@ -289,6 +289,7 @@ static int play_teardown(void **state)
         (void) config_free(c->config);
         (void) schema_free(c->schema);
         (void) sd_event_unref(c->event);
+        json_object_put(TAKE(c->pauses));
         paths_deinit(&c->paths);
         free(c->node);
         assert_int_equal(scratch_remove(play->root), 0);
