@@ -75,7 +75,7 @@ class OneNode(Refusals, DaemonTest):
 
     def test_a_hung_guest_does_not_delay_the_volumes_of_others(self):
         self.d.stop()
-        self.start_daemon(env={**(self.daemon_env or {}), "STORAGED_FAULTS": "resume.look=error:5"})  # the search for paused guests would connect, too
+        self.start_daemon(env={**(self.daemon_env or {}), "STORAGED_FAULTS": "resume.look=error:5"})  # the search for paused guests connects, too
         other = self.d.alloc("st", 101)
         guest = QemuGuest(self, self.d, 100, [self.path], more=["-S"])
         guest.process.send_signal(signal.SIGSTOP)
