@@ -2,6 +2,8 @@
 /* libvirt calls the highest offset that QEMU has written to a block device its "allocation". */
 #include "guest/libvirt/fill.h"
 
+#include <sys/param.h>
+
 #include "guest/fill.h"
 #include "guest/libvirt/stack.h"
 #include "host/guest-process.h"
@@ -47,10 +49,13 @@ static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, 
 
         while (i-- > 0 && (name = get_field(stats, i, "name")) && str_eq(name->value.s, drive)) {
                 const virTypedParameter *path = get_field(stats, i, "path");
-                const virTypedParameter *size =
-                        get_field(stats, i, path && str_skip(path->value.s, "/dev/") ? "allocation" : "physical");
+                const virTypedParameter *end = get_field(stats, i, "allocation"),
+                                        *stored = get_field(stats, i, "physical");
+                bool is_file = !path || !str_skip(path->value.s, "/dev/");
 
-                sum += size && size->value.ul > 0 ? size->value.ul : 1;
+                /* The end counts only since QEMU's start, and what a file stores leaves out the holes in its clusters.
+                 */
+                sum += MAX(end ? end->value.ul : 0, stored && is_file ? stored->value.ul : 0) ?: 1;
         }
         return sum;
 }

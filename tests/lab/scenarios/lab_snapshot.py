@@ -144,12 +144,20 @@ class Backups(SnapshotCase):
         self.stop_and_check(guest)
 
     def test_a_disk_has_room_before_its_overlay_is_merged(self):
+        self.merges_after(["512M 64M"])
+
+    def test_a_disk_has_room_for_an_overlay_with_scattered_writes(self):
+        self.merges_after([f"{(512 << 10) + i * 256 - 4}k 8k" for i in range(256)])
+
+    def merges_after(self, writes):
         self.run_on(1, "pvesm set ibm --thin-step 16")
         self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
         guest = self.guest(Domain)
         guest.freeze()
         self.overlay(guest, "/mnt/" + self.add_files())
-        guest.virsh("qemu-monitor-command", """--hmp 'qemu-io -d virtio-disk0/virtio-backend "write 512M 64M"'""")
+        (guest.share / "writes").write_text("".join(
+            f"""qemu-monitor-command {guest.name} --hmp 'qemu-io -d virtio-disk0/virtio-backend "write -q {w}"';""" for w in writes))
+        self.run_on(1, 'virsh "$(cat /share/writes)"')
         wait_until(lambda: self.lv_sizes()[os.path.basename(guest.disk)] > 72 << 20, "the volume grows", PATIENCE, 2)
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
         self.assertIn(guest.disk, guest.virsh("domblklist"))
