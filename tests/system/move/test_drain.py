@@ -368,7 +368,8 @@ class OneNode(DaemonTest):
 
     @needs_program("qemu-system-x86_64")
     def test_a_plan_asks_each_guest_once_and_only_if_it_has_the_storage(self):
-        self.d.pvesm("guest", "policy", "--auto", "0")  # or it would look for paused guests meanwhile
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "resume.look=error:5"})  # the search for paused guests would connect, too
         volumes = [fill(self.d, vmid) for vmid in range(100, 104)]
         here, elsewhere = (self.fake_monitor(self.d.path(v)) for v in (volumes[0], fill(self.d, 200, storage="one")))
         self.assertEqual(len(self.plan(to="one,two")["moves"]), 3)
