@@ -102,7 +102,7 @@ struct Core {
         struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
         struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
         uint64_t resume_looked_usec;         /* core/guest/resume.h */
-        json_object *pauses;                 /* core/guest/pauses.h; NULL until the first look */
+        struct Pauses *pauses;               /* core/guest/pauses.h; NULL until the first look */
         struct ThinWatch *thin;              /* core/thin/watch.h; NULL until a thin disk may be active */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
         struct HaPresence *ha;               /* core/failover/presence.h; NULL: passive */

@@ -44,6 +44,7 @@
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
 #include "core/guest/guard.h"
+#include "core/guest/pauses.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
 #include "core/ha-store/store.h"
@@ -639,7 +640,7 @@ Core *daemon_free(Core *c)
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->first_seen));
-        json_object_put(TAKE(c->pauses));
+        pauses_end(c);
         json_object_put(TAKE(c->pve_state));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);

@@ -1,67 +1,94 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * Core.pauses is {guest: {first, since, storage?, why?, lasts}}. It is only shown, and decides nothing about
- * resuming. A guest that fails again whenever it is resumed counts as paused all the time.
- */
+/* This decides nothing about resuming. A guest that fails whenever it is resumed counts as paused all the time. */
 #include "core/guest/pauses.h"
 
 #include <time.h>
 
 #include "base/clock.h"
-#include "wire/json-rows.h"
-#include "wire/volname.h"
+#include "base/macro.h"
 
 #define ALARM "guest-paused"
 #define MOMENT_USEC (5 * USEC_PER_SEC)
 
+static Pause *find(const Core *c, const Guest *g)
+{
+        for (size_t i = 0; c->pauses && i < c->pauses->all.n; i++)
+                if (str_eq(c->pauses->all.items[i].guest, g->id))
+                        return &c->pauses->all.items[i];
+        return NULL;
+}
+
+static void drop(Pauses *pauses, size_t i)
+{
+        free(pauses->all.items[i].guest);
+        free(pauses->all.items[i].why);
+        VEC_REMOVE(&pauses->all, i);
+}
+
+static bool may_be_paused(const Inventory *guests, const char *id)
+{
+        INVENTORY_EACH (g, guests)
+                if (str_eq(g->id, id) && g->is_running && (!g->state || str_eq(g->state, "io-error")))
+                        return true;
+        return false;
+}
+
 int pauses_keep(Core *c, const Inventory *guests)
 {
-        AUTO_JSON *kept = json_object_new_object();
-
-        if (!kept)
+        if (!c->pauses && !(c->pauses = calloc(1, sizeof(Pauses))))
                 return -ENOMEM;
-        INVENTORY_EACH (g, guests) {
-                json_object *pause = json_get(c->pauses, g->id);
-                bool may_be_paused = g->is_running && (!g->state || str_eq(g->state, "io-error"));
-
-                if (pause && may_be_paused && json_add(kept, g->id, json_object_get(pause)) < 0)
-                        return -ENOMEM;
-        }
-        json_object_put(c->pauses);
-        c->pauses = TAKE(kept);
+        for (size_t i = c->pauses->all.n; i-- > 0;)
+                if (!may_be_paused(guests, c->pauses->all.items[i].guest))
+                        drop(c->pauses, i);
         return 0;
+}
+
+static Pause *add(Pauses *pauses, const Guest *g)
+{
+        Pause p = { strdup(g->id), .first_usec = now_usec(), .since = (uint64_t) time(NULL) };
+
+        if (p.guest && VEC_PUSH(&pauses->all, p) >= 0)
+                return &pauses->all.items[pauses->all.n - 1];
+        free(p.guest);
+        return NULL;
 }
 
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        json_object *old = json_get(c->pauses, g->id);
-        AUTO_JSON *pause = json_object_new_object();
+        Pause *p = find(c, g) ?: add(c->pauses, g);
         const Need *disk = guest_find_failed_disk(g);
-        uint64_t now = now_usec(), first = json_get_uint(old, "first", now);
         /* A thin disk is about to grow, and a migration brings a pause without a cause. */
         bool may_pass = !why || !disk || (c->thin && str_eq(disk->io_status, "nospace"));
-        char storage[STORAGE_ID_MAX];
         const char *volname;
-        bool has_storage = disk && disk->volid && volid_split(disk->volid, storage, &volname, &ignored) >= 0;
 
-        if (is_resumed && json_get(old, "why")) { /* what it has waited for has come */
+        if (!p)
+                return -ENOMEM;
+        if (is_resumed && p->why) { /* what it has waited for has come */
                 pauses_forget(c, g);
                 return 0;
         }
-        if (json_add_uint(pause, "first", first) < 0 ||
-            json_add_uint(pause, "since", json_get_uint(old, "since", (uint64_t) time(NULL))) < 0 ||
-            json_add_string(pause, "storage", has_storage ? storage : NULL) < 0 ||
-            json_add_string(pause, "why", why ?: json_get_string(old, "why")) < 0 ||
-            json_add_bool01(pause, "lasts", !may_pass || now - first >= MOMENT_USEC) < 0)
-                return -ENOMEM;
-        return json_add(c->pauses, g->id, TAKE(pause));
+        if (!disk || !disk->volid || volid_split(disk->volid, p->storage, &volname, NULL) < 0)
+                p->storage[0] = '\0';
+        p->lasts = !may_pass || now_usec() - p->first_usec >= MOMENT_USEC;
+        return why ? str_set(&p->why, why) : 0;
 }
 
 void pauses_forget(Core *c, const Guest *g)
 {
-        if (c->pauses)
-                json_object_object_del(c->pauses, g->id);
+        const Pause *p = find(c, g);
+
+        if (p)
+                drop(c->pauses, (size_t) (p - c->pauses->all.items));
+}
+
+void pauses_end(Core *c)
+{
+        if (!c->pauses)
+                return;
+        while (c->pauses->all.n > 0)
+                drop(c->pauses, c->pauses->all.n - 1);
+        VEC_DEINIT(&c->pauses->all);
+        free(TAKE(c->pauses));
 }
 
 void pauses_report(Problems *list)
@@ -70,21 +97,21 @@ void pauses_report(Problems *list)
                 problem_undecided(list, ALARM, NULL);
                 return;
         }
-        json_object_object_foreach (list->core->pauses, guest, pause) {
+        VEC_EACH (pause, &list->core->pauses->all) {
                 const Problem p = {
                         "GUEST_PAUSED",
                         SEVERITY_ERROR,
-                        json_get_string(pause, "storage"),
-                        .object = guest,
-                        .since = json_get_uint(pause, "since", 0),
+                        pause->storage[0] ? pause->storage : NULL,
+                        .object = pause->guest,
+                        .since = pause->since,
                         .remedy = "remove the cause; if the guest stays paused, run `pvesm guest resume` on its node",
                         .alarm.name = ALARM
                 };
 
-                if (json_get_bool(pause, "lasts", false))
-                        problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", guest,
-                                    list->core->node, json_get_string(pause, "why") ?: "its disk keeps failing");
+                if (pause->lasts)
+                        problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", pause->guest,
+                                    list->core->node, pause->why ?: "its disk keeps failing");
                 else
-                        problem_undecided(list, ALARM, guest);
+                        problem_undecided(list, ALARM, pause->guest);
         }
 }

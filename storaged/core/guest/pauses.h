@@ -3,6 +3,19 @@
 /* The guests that were paused by an I/O error when resume.c last looked, for the list of problems. */
 #include "core/guest/inventory.h"
 #include "core/problem/problem.h"
+#include "wire/volname.h"
+
+typedef struct Pause {
+        char *guest;
+        char *why;                    /* it stays paused; or NULL */
+        char storage[STORAGE_ID_MAX]; /* "": unknown */
+        uint64_t first_usec, since;   /* when it was first seen: monotonic, and in seconds of the wall clock */
+        bool lasts;
+} Pause;
+
+typedef struct Pauses {
+        VEC(Pause) all;
+} Pauses;
 
 /* Forgets the guests that run again or are gone. Call it after each look. 0 or -ENOMEM. */
 int pauses_keep(Core *c, const Inventory *guests);
@@ -12,3 +25,4 @@ int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
 void pauses_forget(Core *c, const Guest *g);
 /* Adds those pauses that are not just momentary. */
 void pauses_report(Problems *list);
+void pauses_end(Core *c);

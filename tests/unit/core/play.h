@@ -19,6 +19,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
+#include "core/guest/pauses.h"
 #include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
@@ -289,7 +290,7 @@ static int play_teardown(void **state)
         (void) config_free(c->config);
         (void) schema_free(c->schema);
         (void) sd_event_unref(c->event);
-        json_object_put(TAKE(c->pauses));
+        pauses_end(c);
         paths_deinit(&c->paths);
         free(c->node);
         assert_int_equal(scratch_remove(play->root), 0);

@@ -130,7 +130,7 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
         assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* it is about to grow */
         pauses_forget(&c, &g);
         assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
-        assert_int_equal(json_add_uint(json_get(c.pauses, "1"), "first", now_usec() - 5 * USEC_PER_SEC), 0);
+        c.pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
         assert_int_equal(count_after_look(&c, &g, NULL, true), 1); /* resuming does not help */
         g.state = NULL;
         assert_int_equal(count_after_look(&c, &g, NULL, false), 1); /* its monitor is busy */
@@ -140,7 +140,7 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
         disk.io_status = "failed";
         assert_int_equal(count_after_look(&c, &g, "storage 'san' is inactive", false), 1);
         assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
-        json_object_put(c.pauses);
+        pauses_end(&c);
 }
 
 int main(void)
