@@ -48,7 +48,9 @@ typedef struct Need {
         char *volid;     /* NULL: it is on none of the storages */
         StrList aliases; /* its ids, if several storages contain it */
         char *path, *format;
-        char *pinned;                                /* why it can't move */
+        char *host_disk; /* the kernel's name of the disk that a path in /dev is, or lies on; only in a whole inventory
+                          */
+        char *pinned;    /* why it can't move */
         char *io_status, *device, *qdev, *node_name; /* from QEMU's query-block */
         uint64_t size;
         json_object *mirror; /* libvirt is copying it: guest/libvirt/domain.h */

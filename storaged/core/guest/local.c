@@ -13,6 +13,7 @@
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/configs.h"
+#include "core/guest/host-disk.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
 #include "wire/guestconf.h"
@@ -615,6 +616,20 @@ static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
         return r;
 }
 
+static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
+{
+        int r = 0;
+
+        (void) err;
+        if (l->query->depth != INVENTORY_ALL || l->query->volid)
+                return 0;
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && !n->volid && n->path)
+                                r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk);
+        return r;
+}
+
 static int add_others(Job *j, Local *l, struct storaged_error *err)
 {
         (void) j, (void) err;
@@ -623,7 +638,7 @@ static int add_others(Job *j, Local *l, struct storaged_error *err)
 
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
         add_domains, choose_volumes, /* before the configurations, whose word counts */
-        add_confs,   add_layers,     add_indirect, add_others,
+        add_confs,   add_layers,     add_indirect, add_host_disks, add_others,
 };
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest's path is compared by its name, as it may be of another node. Links outside of /dev are not followed. */
+/* Only a guest's own node can follow its links, so paths are also compared by name. Links outside of /dev don't count.
+ */
 #include "core/san/lun-guests.h"
 
 #include "core/guest/inventory.h"
@@ -14,12 +15,16 @@ static bool is_by_map_name(json_object *view, const char *path)
         return own && str_eq(own, str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-"));
 }
 
+static bool is_by_kernel_name(json_object *view, const char *name)
+{
+        return name &&
+               (str_eq(name, json_get_string(view, "dm")) || json_find_row(json_get(view, "paths"), "dev", name));
+}
+
 static bool is_by_device(json_object *view, const char *path)
 {
-        const char *name = str_skip(path, "/dev/");
-
         return str_eq(path, json_get_string(view, "device")) || str_eq(path, json_get_string(view, "by_id")) ||
-               str_eq(name, json_get_string(view, "dm")) || json_find_row(json_get(view, "paths"), "dev", name);
+               is_by_kernel_name(view, str_skip(path, "/dev/"));
 }
 
 static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lun_change change)
@@ -38,7 +43,8 @@ static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lu
                 *partition = '\0';
         if (change == LUN_RENAMED)
                 return n->is_configured && is_by_map_name(view, path);
-        return is_by_map_name(view, path) || is_by_device(view, path) || wwid_is_same(path, wwid);
+        return is_by_map_name(view, path) || is_by_device(view, path) || is_by_kernel_name(view, n->host_disk) ||
+               wwid_is_same(path, wwid);
 }
 
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err)

@@ -87,6 +87,22 @@ class Recorded(DaemonTest):
         self.assertIn(refusal, self.d.pvesm("lun", "allow", FIRST, "--alias", "other", check=False).err)
         self.assertIn(refusal, str(self.d.post("/cluster/lun-setups", wwid=FIRST, vgname="ibm", dry_run=1)))
 
+    def test_a_guest_keeps_a_lun_that_it_has_by_a_link(self):
+        self.begin()
+        lun = self.lun()
+        disk = lun["paths"][0]["dev"]
+        for folder in "dev/disk/by-uuid", "sys/class/block":
+            os.makedirs(f"{self.root}/{folder}", exist_ok=True)
+        self.put(f"block/{disk}/{disk}1/partition", "1\n")
+        os.symlink(f"../../block/{disk}/{disk}1", f"{self.root}/sys/class/block/{disk}1")
+        self.put(f"block/dm-9/slaves/{lun['dm']}", "")
+        for i, device in enumerate((disk, disk + "1", lun["dm"], "dm-9", "sdzz")):
+            self.put(f"../dev/{device}", "")
+            os.symlink(f"../../{device}", f"{self.root}/dev/disk/by-uuid/{i}")
+            write_conf(self.d, 140, f"scsi0: /dev/disk/by-uuid/{i}\n")
+            verdict = str(self.d.post("/cluster/lun-setups", wwid=FIRST, vgname="ibm", dry_run=1))
+            self.assertEqual("is scsi0 of guest 140" in verdict, device != "sdzz", device)
+
     def test_recorded_inventory_is_reported(self):
         self.begin()
         luns = self.d.get("/nodes/localhost/luns")

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which of this node's disks a guest's path leads to. */
+
+/*
+ * Sets *name to the kernel's name of the disk that a path in /dev is, or lies on as a partition or a map. It stays as
+ * it is if there is no such device. 0 or -ENOMEM.
+ */
+int host_disk_find(const char *root, const char *path, char **name);
