@@ -44,6 +44,7 @@
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
 #include "core/guest/guard.h"
+#include "core/guest/definitions.h"
 #include "core/guest/pauses.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
@@ -120,6 +121,7 @@ static const Duty *const duties[] = {
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &definitions_duty,      /* core/guest/definitions.c */
         &thin_duty,             /* core/thin/watch.c */
         &ha_agent_duty,         /* core/failover/agent.c */
         &ha_can_fence_duty,     /* core/failover/can-fence.c */
@@ -649,6 +651,7 @@ Core *daemon_free(Core *c)
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
         ha_agent_end(c);
+        c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
         thin_end_watch(c);
         guest_agents_end(c);
         inventory_end(c);

@@ -218,6 +218,8 @@ bool need_is_in_use(const Guest *g, const Need *n)
                 return true;
         if (!need_is_current(n) || (!g->is_running && !g->is_unasked))
                 return false;
+        if (g->is_unasked && g->owner == GUEST_LIBVIRT) /* many nodes may define it, so only its lease can tell */
+                return false;
         if (g->is_unasked || g->is_container || g->problem)
                 return true;
         /* Proxmox VE frees an unplugged disk before it drops its line. But QEMU does not show what others open for it.

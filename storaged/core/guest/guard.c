@@ -24,7 +24,12 @@ static enum guard_verdict refuse_in_use(const Guest *g, const Need *n, const cha
 {
         char slot[SLOT_MAX];
 
-        if (g->is_unasked)
+        if (g->is_unasked && g->owner == GUEST_LIBVIRT)
+                (void) error_set(err, -EBUSY,
+                                 "volume '%s' belongs to guest %s (%s), whose node is down: bring node %s back, or "
+                                 "remove it from the cluster",
+                                 volid, g->id, describe_slot(n, slot), g->node);
+        else if (g->is_unasked)
                 (void) error_set(
                         err, -EBUSY,
                         "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked whether it runs: "
@@ -128,7 +133,7 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
         /* Guests that only read a volume need no lease, and share it. */
         if (intent == GUARD_RELEASE && (n->is_readonly || is_snippet(n)))
                 return GUARD_PASS;
-        if (need_is_in_use(g, n))
+        if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= GUARD_FREE))
                 return refuse_in_use(g, n, volid, err);
         switch (intent) {
         case GUARD_REWRITE:

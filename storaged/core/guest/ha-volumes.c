@@ -62,6 +62,21 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         return job_ha_store_load(j, &store, err) ?: job_aside(j, search, &s, err);
 }
 
+int job_list_ha_domains(Job *j, StrList *names, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+
+        for (int i = 0; r >= 0 && i < store.policy.n_resources; i++) {
+                const HaSection *section = store.policy.resources[i].section;
+
+                if (section->type != HA_TYPE_UNIT && section->request != HA_REQUEST_IGNORED &&
+                    strlist_adds(names, ha_resource_get_name(section)) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
 /* Only then is the definition changed with the volume, and copied to the cluster. */
 static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
 {

@@ -8,6 +8,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/configs.h"
+#include "core/guest/definitions.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
@@ -283,19 +284,36 @@ static int list_nodes(Core *c, void *names, struct storaged_error *err)
                        : error_set(err, r, "can't list %s/nodes: %s", c->paths.cluster, fs_strerror(r));
 }
 
+static bool is_silent(const Asking *a, const char *node)
+{
+        return !strlist_has(&a->answered, node) && !strlist_has(&a->absent, node) &&
+               (!a->query->node || str_eq(a->query->node, node));
+}
+
+/* Only of members: unlike a <vmid>.conf, a definition leaves the cluster with its node. */
+static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (is_silent(a, members[i].name) && strlist_adds(&silent, members[i].name) < 0)
+                        return error_oom(err);
+        return job_add_published_guests(j, &silent, v, err);
+}
+
 static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t first = v->guests.n;
         int r = job_aside(j, list_nodes, &nodes, err);
 
-        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
-                const char *node = nodes.items[i];
-
-                if (!strlist_has(&a->answered, node) && !strlist_has(&a->absent, node) &&
-                    (!a->query->node || str_eq(a->query->node, node)))
-                        r = job_read_configs(j, node, v, err);
-        }
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++)
+                if (is_silent(a, nodes.items[i]))
+                        r = job_read_configs(j, nodes.items[i], v, err);
+        if (r >= 0 && a->query->depth != INVENTORY_PROCESSES)
+                r = add_silent_domains(j, a, v, err);
         for (size_t i = first; i < v->guests.n; i++)
                 mark_unasked(&v->guests.items[i]);
         return r;

@@ -72,7 +72,8 @@ int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
  * The guests of all nodes that the query selects. It fails if one of them is online and does not answer. Of a node that
- * is offline, too old or no member, it has the <vmid>.conf files, as guests that are is_unasked.
+ * is offline, too old or no member, it has the <vmid>.conf files and what definitions.h knows, as guests that are
+ * is_unasked.
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /* All guests of the nodes that answer. */

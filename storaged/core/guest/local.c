@@ -5,14 +5,13 @@
  */
 #include "core/guest/inventory.h"
 
-#include <glob.h>
-
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/parse.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/configs.h"
+#include "core/guest/definitions.h"
 #include "core/guest/host-disk.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
@@ -60,15 +59,6 @@ static json_object *make_args(const Local *l)
 
 /* --- libvirt */
 
-static bool has_definitions(const Core *c)
-{
-        AUTO(freep) char *pattern = NULL;
-        AUTO(globfree) glob_t found = { 0 };
-
-        return str_printf(&pattern, "%s/etc/libvirt/qemu/*.xml", c->paths.root) < 0 ||
-               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
-}
-
 /* The command line is outdated after a disk was unplugged or moved, so only the open files add to what libvirt says. */
 static int join_domain(Guest *process, Guest *domain)
 {
@@ -111,7 +101,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 
         if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
                 return 0;
-        is_needed = has_definitions(c);
+        is_needed = definitions_exist(c);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                 r = (args = make_args(l)) ? job_agent(j, AGENT_LIBVIRT, "list", NULL, args, &answer, err) : -ENOMEM;

@@ -25,6 +25,7 @@ enum record_kind {
         RECORD_SAVED_GUEST,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
+        RECORD_DEFINITIONS,
         RECORD_SNAPSHOT,
         RECORD_MOVE,
         RECORD_MARK,

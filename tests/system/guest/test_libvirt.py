@@ -190,6 +190,37 @@ class Libvirt(ClusterTest):
         self.assertIn("another node may have changed it", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
         self.assertEqual(self.held(), [])
 
+    def test_a_guest_of_a_dead_node_keeps_its_disk(self):
+        d, path = self.n1.d, self.n1.d.path(self.volid)
+        os.mkdir(self.tmp + "/new")
+        d.post("/storage", type="dir", storage="new", path=self.tmp + "/new", shared=1)
+        spare = d.alloc("pool", 101, size="1M")
+
+        def define(node):
+            self.virsh(node, "define", self.domain)
+            wait_until(lambda: os.path.exists(f"{self.shared}/priv/storaged/definitions/{node.name}.json"), "it is published")
+        define(self.n1)  # a second definition does not make the other one obsolete
+        define(self.n2)
+        self.n2.d.kill()
+        self.n2.kill_corosync()
+        wait_until(lambda: len(self.n1.online()) == 1, "n2 is offline")
+        run(*self.n1.inside("true"), "corosync-quorumtool", "-e", "1", check=False)
+        wait_until(self.n1.quorate, "n1 is quorate")
+        for words in ("free", self.volid), ("move", self.volid, "new"), ("template", self.volid), ("drain", "pool", "--to", "new"):
+            said = d.pvesm(*words, check=False)
+            self.assertIn("guest web (vda), whose node is down", said.out + said.err, words)
+        self.assertTrue(os.path.exists(path))
+        d.pvesm("free", spare)
+        d.pvesm("resize", self.volid, "32M")
+
+        self.virsh(self.n1, "undefine", "web")
+        wait_until(lambda: os.listdir(f"{self.shared}/priv/storaged/definitions") == ["n2.json"], "n1 withdraws it")
+        self.n2.start_corosync()
+        self.n2.start()
+        wait_until(lambda: d.request("GET", "/nodes/n2/workers").status == 200 and self.n2.quorate(), "n2 is back")
+        d.pvesm("drain", "pool", "--to", "new")
+        self.virsh(self.n2, "start", "web")
+
 
 if __name__ == "__main__":
     main(namespace=True)

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node's record is {"guests": […]}, in the JSON form of wire/guest.h, without what changes while a guest runs. */
+#include "core/guest/definitions.h"
+
+#include <glob.h>
+#include <sys/inotify.h>
+
+#include "cluster/membership.h"
+#include "core/guest/ha-volumes.h"
+#include "core/job/record.h"
+
+#define DIRECTORY "/etc/libvirt/qemu"
+#define DELAY_USEC USEC_PER_SEC /* a script may define many guests */
+
+bool definitions_exist(const Core *c)
+{
+        AUTO(freep) char *pattern = NULL;
+        AUTO(globfree) glob_t found = { 0 };
+
+        return str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
+               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
+}
+
+/* --- this node's record */
+
+static int add_row(json_object *rows, const Guest *g)
+{
+        json_object *row = json_push_object(rows);
+        int r = json_add_text(row, "id", g->id) ?: json_add_text(row, "name", g->name) ?: json_add_string(row, "uuid", g->uuid);
+
+        GUEST_EACH_NEED (n, g) {
+                const Need kept = { n->role,
+                                    n->slot,
+                                    n->section,
+                                    n->volid,
+                                    n->aliases,
+                                    n->path,
+                                    n->format,
+                                    .is_drive = n->is_drive,
+                                    .is_configured = true,
+                                    .is_in_snapshot = n->is_in_snapshot,
+                                    .is_readonly = n->is_readonly,
+                                    .is_cdrom = n->is_cdrom,
+                                    .is_shareable = n->is_shareable,
+                                    .has_fixed_chain = n->has_fixed_chain };
+
+                if (r >= 0 && n->is_configured)
+                        r = json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept));
+        }
+        return r;
+}
+
+static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source;
+        if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
+                duty_want(core, &definitions_duty, DELAY_USEC);
+        return 0;
+}
+
+/* Until libvirt is installed, a directory above is watched. */
+static int watch(Core *c, struct storaged_error *err)
+{
+        const char *dir = inventory_has_file(c, DIRECTORY)        ? DIRECTORY
+                          : inventory_has_file(c, "/etc/libvirt") ? "/etc/libvirt"
+                                                                  : "/etc";
+        AUTO(freep) char *path = NULL;
+        sd_event_source *source = NULL;
+        int r = str_printf(&path, "%s%s", c->paths.root, dir);
+
+        if (r >= 0)
+                r = sd_event_add_inotify(c->event, &source, path, IN_CREATE | IN_MOVE | IN_DELETE, on_change, c);
+        if (r < 0)
+                return error_set(err, r, "%s: %s", dir, strerror(-r));
+        (void) sd_event_source_disable_unref(c->definitions_watch);
+        c->definitions_watch = source;
+        return 0;
+}
+
+static int publish(Job *j, void *data, struct storaged_error *err)
+{
+        const InventoryQuery query = { INVENTORY_ALL, .part = INVENTORY_BEFORE_LOCK };
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
+                return 0;
+        r = watch(c, err) ?: job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
+        if (r >= 0 && definitions_exist(c))
+                r = job_inventory_here(j, &query, &v, err);
+        INVENTORY_EACH (g, &v)
+                if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
+                        r = error_oom(err);
+        if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
+                return r;
+        if (json_count_rows(rows) > 0)
+                return job_record_write(j, RECORD_DEFINITIONS, c->node, record, NULL, err);
+        return old ? job_record_remove(j, RECORD_DEFINITIONS, c->node, NULL, err) : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (!c->is_stopping && membership_is_cluster(c->members))
+                duty_want(c, &definitions_duty, DELAY_USEC);
+}
+
+const Duty definitions_duty = {
+        .name = "publish",
+        .id = "definitions",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = publish,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 300 * USEC_PER_SEC,
+        .failure = "can't publish the volumes of libvirt's guests",
+};
+
+/* --- the records of others */
+
+int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
+        int r = silent->n > 0 ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+
+        if (r >= 0 && records.n > 0)
+                r = job_list_ha_domains(j, &under_ha, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (record, &records) {
+                AUTO(inventory_deinit) Inventory found = { 0 };
+
+                if (r >= 0 && strlist_has(silent, record->name))
+                        r = inventory_add_json(&found, json_get(record->data, "guests"));
+                INVENTORY_EACH (g, &found) {
+                        g->owner = GUEST_LIBVIRT;
+                        if (r >= 0 && !strlist_has(&under_ha, g->name ?: ""))
+                                r = str_set(&g->node, record->name)
+                                            ?: str_set(&g->pinned, "its definition can't be changed until that node is back")
+                                            ?: inventory_add(v, g);
+                }
+        }
+        return r < 0 ? error_oom(err) : 0;
+}
