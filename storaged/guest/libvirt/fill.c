@@ -2,7 +2,9 @@
 /* libvirt calls the highest offset that QEMU has written to a block device its "allocation". */
 #include "guest/libvirt/fill.h"
 
+#include <fcntl.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 
 #include "guest/fill.h"
 #include "guest/libvirt/stack.h"
@@ -49,13 +51,17 @@ static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, 
 
         while (i-- > 0 && (name = get_field(stats, i, "name")) && str_eq(name->value.s, drive)) {
                 const virTypedParameter *path = get_field(stats, i, "path");
-                const virTypedParameter *end = get_field(stats, i, "allocation"),
-                                        *stored = get_field(stats, i, "physical");
-                bool is_file = !path || !str_skip(path->value.s, "/dev/");
+                const virTypedParameter *end = get_field(stats, i, "allocation");
+                const virTypedParameter *stored = get_field(stats, i, "physical");
+                uint64_t length = 0;
+                struct statx st;
 
-                /* The end counts only since QEMU's start, and what a file stores leaves out the holes in its clusters.
-                 */
-                sum += MAX(end ? end->value.ul : 0, stored && is_file ? stored->value.ul : 0) ?: 1;
+                /* The end counts only since QEMU's start, and what a file stores omits the holes in its clusters. */
+                if (path && statx(AT_FDCWD, path->value.s, AT_STATX_DONT_SYNC, STATX_SIZE, &st) == 0)
+                        length = st.stx_size; /* 0 for a device */
+                else if (stored)
+                        length = stored->value.ul;
+                sum += MAX(end ? end->value.ul : 0, length) ?: 1;
         }
         return sum;
 }

@@ -149,15 +149,25 @@ class Backups(SnapshotCase):
     def test_a_disk_has_room_for_an_overlay_with_scattered_writes(self):
         self.merges_after([f"{(512 << 10) + i * 256 - 4}k 8k" for i in range(256)])
 
-    def merges_after(self, writes):
+    def test_a_disk_has_room_for_the_overlay_that_its_guest_started_on(self):
+        self.merges_after([f"{(512 << 10) + i * 256}k 4k" for i in range(512)], restarts=True)
+
+    def merges_after(self, writes, restarts=False):
         self.run_on(1, "pvesm set ibm --thin-step 16")
         self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
         guest = self.guest(Domain)
         guest.freeze()
         self.overlay(guest, "/mnt/" + self.add_files())
-        (guest.share / "writes").write_text("".join(
-            f"""qemu-monitor-command {guest.name} --hmp 'qemu-io -d virtio-disk0/virtio-backend "write -q {w}"';""" for w in writes))
-        self.run_on(1, 'virsh "$(cat /share/writes)"')
+        if restarts:
+            overlay = next(word for word in guest.virsh("domblklist").split() if word.startswith("/mnt/"))
+            guest.virsh("destroy")
+            (guest.share / "writes").write_text("".join(f"write -q {w}\n" for w in writes))
+            self.run_on(1, f"""qemu-io 'json:{{"driver": "qcow2", "backing": null, "file.filename": "{overlay}"}}' < /share/writes""")
+            guest.virsh("start")
+        else:
+            (guest.share / "writes").write_text("".join(
+                f"""qemu-monitor-command {guest.name} --hmp 'qemu-io -d virtio-disk0/virtio-backend "write -q {w}"';""" for w in writes))
+            self.run_on(1, 'virsh "$(cat /share/writes)"')
         wait_until(lambda: self.lv_sizes()[os.path.basename(guest.disk)] > 72 << 20, "the volume grows", PATIENCE, 2)
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
         self.assertIn(guest.disk, guest.virsh("domblklist"))
