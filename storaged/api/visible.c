@@ -4,6 +4,7 @@
 
 #include "access/access.h"
 #include "core/config/config.h"
+#include "core/problem/problem.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
@@ -99,9 +100,45 @@ static bool shows_problem(const Request *r, json_object *row)
         return !json_get(row, "storage") || shows_storage(r, row);
 }
 
-json_object *visible_problems(const Request *r, json_object *rows)
+/* Everybody is affected by these, and learns of them from refusals anyway. */
+static bool shows_common_problem(const Request *r, json_object *row)
 {
-        return filter(r, rows, shows_problem);
+        const char *code = json_get_string(row, "code");
+
+        return json_get(row, "storage") ? shows_storage(r, row)
+                                        : str_eq(code, "NO_QUORUM") || str_eq(code, "NODE_OFFLINE");
+}
+
+static json_object *hide_guest(json_object *row)
+{
+        char summary[STORAGED_ERROR_TEXT];
+        const Problem p = { json_get_string(row, "code"),
+                            str_eq(json_get_string(row, "severity"), "error") ? SEVERITY_ERROR : SEVERITY_WARNING,
+                            json_get_string(row, "storage"),
+                            .object = json_get_string(row, "storage"),
+                            .check = json_get_string(row, "check"),
+                            .summary = summary };
+
+        (void) snprintf(summary, sizeof(summary),
+                        "a guest has trouble with its disk on storage '%s': ask an administrator", p.storage);
+        return problem_to_json(&p, json_get_string(row, "node"));
+}
+
+json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor)
+{
+        AUTO_JSON *shown = filter(r, rows, is_auditor ? shows_problem : shows_common_problem);
+
+        for (size_t i = 0; !is_auditor && i < json_count_rows(shown); i++) {
+                json_object *row = json_get_row(shown, i);
+                const char *code = json_get_string(row, "code") ?: "";
+
+                if (!str_skip(code, "THIN_DISK_") && !str_skip(code, "GUEST_"))
+                        continue;
+                row = hide_guest(row);
+                if (!row || json_object_array_put_idx(shown, i, row) < 0)
+                        return NULL;
+        }
+        return TAKE(shown);
 }
 
 void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows)

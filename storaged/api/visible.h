@@ -6,7 +6,9 @@
 /* Of rows with `storage`. New reference; NULL: out of memory. */
 json_object *visible_storages(const Request *r, json_object *rows);
 /* The same of rows that may have one. */
-json_object *visible_problems(const Request *r, json_object *rows);
+/* Whoever is no auditor gets only those of their storages, without the guests' names, and of quorum and offline nodes.
+ */
+json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor);
 /* Whether the caller may see that volume of the request's storage. */
 bool volume_is_visible(const Request *r, const char *volname);
 /* The same for STORAGE:NAME; false for NULL. */

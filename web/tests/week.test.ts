@@ -16,6 +16,7 @@ test('Monday: a colleague gets limited rights', async ({ page }) => {
   await logIn(page, 'ann@pve', password);
   await row(page, 'old').waitFor();
   expect(await row(page, 'shared').count()).toBe(0);
+  await see(page, 'Your rights hide some checks');
   await press(link(page, 'old'));
   await act(page, 'vm-300-disk-0.qcow2', 'Take snapshot', { Name: 'monday' });
 });

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "core/config/cluster-file.h"
+#include "access/access.h"
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
@@ -71,7 +72,10 @@ static void examine_cluster(Request *r)
 
 static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
 {
-        AUTO_JSON *rows = err ? NULL : visible_problems(request, reply->data);
+        const Request *r = request;
+        /* The route of a node has checked that itself. */
+        bool is_auditor = request_get(r, "node") || access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
+        AUTO_JSON *rows = err ? NULL : visible_problems(r, reply->data, is_auditor);
 
         if (rows)
                 request_on_problems(request, &(Reply) { .data = rows }, NULL);
@@ -161,7 +165,7 @@ const Route cluster_routes[] = {
           .handler = list_conflicts },
         { "GET", "/cluster/doctor", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
-        { "GET", "/cluster/problems", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+        { "GET", "/cluster/problems", problem_params, .permission = PERMIT_FILTERED,
           .description = "Problems that the nodes know of, without an examination.", .handler = list_problems },
         { "GET", "/nodes/{node}/problems", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Problems that this node knows of, without an examination.", .handler = list_node_problems },

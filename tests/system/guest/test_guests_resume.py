@@ -6,13 +6,16 @@ import resource
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
-from monitoring import Inbox, run_round
+from https import HTTPS_ARGS, Https
+from monitoring import Inbox, grant, run_round
 from qemuguest import QemuGuest, counts, damage, small_storage, write_conf
 
 
 @needs_root()
 @needs_program("qemu-system-x86_64")
 class Resume(DaemonTest):
+    daemon_args = HTTPS_ARGS
+
     def guest(self, name, storage):
         path = self.d.path(self.d.alloc(storage))
         guest = QemuGuest(self, self.d, name, [path], drive=",werror=stop", more=["-S"])
@@ -109,6 +112,12 @@ class Resume(DaemonTest):
         self.d.stop()
         self.start_daemon()
         wait_until(lambda: paused("problems") == expected, "the problem")
+        for path, codes in ("/storage/one", ["GUEST_PAUSED"]), ("/storage/other", []):
+            colleague = Https(self.d, token=grant(self.root, {path: "PVEDatastoreUser"}))
+            seen = colleague.get("/cluster/problems")
+            self.assertEqual([p["code"] for p in seen], codes)
+            self.assertNotIn("web", str(seen))
+            self.assertEqual(colleague.request("GET", "/cluster/problems", {"node": "n1"}).status, 400)
         run_round(self.d)
         self.assertEqual((inbox.events(alarm), guest.state()), (["raised"], "io-error"))
         self.report()

@@ -1,7 +1,7 @@
 import { useMemo } from 'react';
 import { compareNames } from '../i18n/format';
 import { useApi } from './queries';
-import type { ClusterStatusRow, NodeRow } from './types';
+import type { ClusterStatusRow, NodeRow, Problem } from './types';
 
 export interface ClusterNode {
   name: string;
@@ -44,5 +44,10 @@ export function useCluster(): Cluster {
   // The status needs Sys.Audit, but everybody may list the nodes.
   const needsPlain = status.isFetched && !status.data;
   const plain = useApi<NodeRow[]>(needsPlain ? '/nodes' : undefined);
-  return useMemo(() => clusterOf(status.data, plain.data), [status.data, plain.data]);
+  const problems = useApi<Problem[]>(needsPlain ? '/cluster/problems' : undefined).data;
+  const lacksQuorum = problems?.some(({ code }) => code === 'NO_QUORUM');
+  return useMemo(
+    () => ({ ...clusterOf(status.data, plain.data), ...(lacksQuorum && { quorate: false }) }),
+    [status.data, plain.data, lacksQuorum],
+  );
 }

@@ -58,7 +58,8 @@ function actionOf({ code, storage, lun, member, node, object = '', action }: Pro
   if (code === 'LINK_DOWN') return seeWhy('/cluster/links');
   if (isStoppedDrain({ code, action })) return seeWhy(`${storageAddress(object)}/drain`);
   if (lun) return { label: t('showPaths'), to: path`/san/${lun}` };
-  if (code === 'GUEST_PAUSED') return { label: t('open', { name: frameText('guests') }), to: '/guests' };
+  if (code === 'GUEST_PAUSED' && object !== storage)
+    return { label: t('open', { name: frameText('guests') }), to: '/guests' };
   if (code === 'TARGET_FAILED') return seeWhy('/notifications');
   if (code.startsWith('HA_')) return seeWhy('/ha');
   if (member) return { label: t('open', { name: member }), to: path`/nodes/${member}` };

@@ -105,6 +105,7 @@ export function Storages() {
   const [added] = useQueryParam('added');
   const { accepts } = FILTERS.find(({ value }) => value === only) ?? FILTERS[0];
   const isChecking = useIsFirstCheck();
+  const permissions = usePermissions();
   const troubles = useTroubles();
   const troubled = useMemo(() => new Set(troubles.map(({ storage }) => storage)), [troubles]);
   const shown = useMemo(
@@ -125,6 +126,7 @@ export function Storages() {
       <Head title={word('storage')} actions={<AddMenu />}>
         {storages ? summary(storages) : '\u00a0'}
         {isChecking && <span>{t('stillChecking')}</span>}
+        {permissions && !hasPrivilege(permissions, 'Sys.Audit', '/') && <span>{t('fewerChecks')}</span>}
       </Head>
       <PageSection className="brief">
         <QueryError error={error} />

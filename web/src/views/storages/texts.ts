@@ -75,6 +75,12 @@ export const t = catalogue({
     '检查仍在进行…',
     'Перевірки ще тривають…',
   ],
+  fewerChecks: [
+    'Your rights hide some checks.',
+    'Mit Ihren Rechten sehen Sie nicht alle Prüfungen.',
+    '您的权限无法查看部分检查。',
+    'З вашими правами видно не всі перевірки.',
+  ],
   seeWhy: ['See why', 'Ursache ansehen', '查看原因', 'Дізнатися чому'],
 
   sharedTypes: ['Used by several nodes', 'Von mehreren Knoten genutzt', '多节点共用', 'Для кількох вузлів'],
