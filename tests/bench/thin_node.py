@@ -60,7 +60,10 @@ def delay(path: str, disk: str, peer: str, rounds: str) -> tuple[list[float], li
             at += CLUSTER
             monitor.ask("human-monitor-command", {"command-line": f'qemu-io virtio0 "write -q {at} 4k"'})
             time.sleep(0.02)  # a steady rate, so that the threshold stays where it is
-        until(lambda: os.pread(sectors, 32, 0) != size, 0.01)
+        late = time.monotonic() + 2
+        until(lambda: os.pread(sectors, 32, 0) != size or (time.monotonic() > late and monitor.count_thresholds()), 0.01)
+        if os.pread(sectors, 32, 0) == size:
+            continue  # the rate has fallen, so storaged has only raised the threshold
         if "BLOCK_WRITE_THRESHOLD" not in monitor.events:
             continue  # polling came first
         ours.append(time.time() - monitor.events["BLOCK_WRITE_THRESHOLD"])
