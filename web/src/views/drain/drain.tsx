@@ -117,13 +117,14 @@ function useDrain(id: string) {
     query,
     upid: upid ?? query.data?.upid,
     state: upid ? 'draining' : (query.data?.state ?? 'open'),
+    isDone: !!task && outcomeOf(task) === 'ok',
     failure: task && outcomeOf(task) === 'failed' ? exitStatus(task) : undefined,
   } as const;
 }
 
 export function DrainPage() {
   const id = usePathParam('id');
-  const { query, upid, state, failure } = useDrain(id);
+  const { query, upid, state, isDone, failure } = useDrain(id);
   const undrain = formAction(useObstacle()(MANAGE_STORAGES), undrainForm(id, state));
   // A drain whose plan fails must not be beyond cancelling.
   const mayUndrain = query.data ? query.data.state !== 'open' : !!query.error;
@@ -139,7 +140,7 @@ export function DrainPage() {
             query.data && t('open')
           ) : (
             <StateText state={STATES[state]} why={reasonText(query.data?.error)}>
-              {t(state, { id })}
+              {t(state === 'disabled' && isDone ? 'done' : state, { id })}
             </StateText>
           )}
         </span>

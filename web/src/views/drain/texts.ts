@@ -21,6 +21,12 @@ export const t = catalogue({
     'Звільнення зупинилося, а {id} досі не приймає нових томів. Запустіть його знову або скасуйте.',
   ],
   disabled: ['{id} is disabled.', '{id} ist deaktiviert.', '{id} 已禁用。', '{id} вимкнено.'],
+  done: [
+    'The last drain was completed, and {id} is disabled.',
+    'Das letzte Räumen wurde abgeschlossen, und {id} ist deaktiviert.',
+    '上次迁空已完成，{id} 已禁用。',
+    'Останнє звільнення завершено, {id} вимкнено.',
+  ],
   targets: ['Move the volumes to', 'Volumes verschieben nach', '将卷移动到', 'Перемістити томи до'],
   targetsHelp: [
     'Choose one or more to see the plan. Nothing changes yet.',

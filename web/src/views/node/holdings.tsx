@@ -1,7 +1,7 @@
 // What a lost node holds on the shared storages, and taking it over.
 import { useState } from 'react';
 import { path, request, useApiEach, useCluster, useObstacle } from '../../api';
-import type { Schema, Volume } from '../../api/types';
+import type { Schema, Volume, VolumeUse } from '../../api/types';
 import { list } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { ActionButton } from '../../parts/actions';
@@ -15,7 +15,7 @@ import { guestLabel, shortName, storageAddress, volumeName } from '../storages/n
 import { useStorages } from '../storages/use-storages';
 import { t } from './texts';
 
-type Holding = Volume & { storage: string; isHeld: boolean; takers: string[] };
+type Holding = Volume & { storage: string; isHeld: boolean; takers: string[]; user?: string };
 
 function useHoldings(node: string) {
   const { storages } = useStorages();
@@ -24,20 +24,31 @@ function useHoldings(node: string) {
       ({ isShared, isDisabled, content }) => isShared && !isDisabled && content.some(isDiskContent),
     ) ?? [];
   const working = shared.filter((storage) => storage.working.length > 0);
+  const routes = working.map(({ id, working: [row] }) => path`/nodes/${row?.node ?? ''}/storage/${id}`);
   const listings = useApiEach<Volume[]>(
-    working.map(({ id, working: [row] }) => path`/nodes/${row?.node ?? ''}/storage/${id}/content`),
+    routes.map((route) => `${route}/content`),
     { details: 'guest,holders' },
   );
-  const rows = working.flatMap(({ id, working: takers }, index) =>
-    (listings[index]?.data ?? []).flatMap((volume) => {
+  // Only these know the guests of libvirt.
+  const uses = useApiEach<VolumeUse[]>(routes.map((route) => `${route}/uses`));
+  const rows = working.flatMap(({ id, working: views }, index) => {
+    const takers = views.map((row) => row.node).filter((other) => other !== node);
+    const users = new Map(
+      uses[index]?.data?.filter((use) => use.node === node).map((use) => [use.volid, use.guest]),
+    );
+    return (listings[index]?.data ?? []).flatMap((volume) => {
       const isHeld = !!volume.holders?.some((holder) => holder.node === node);
-      return isHeld || (isDiskContent(volume.content) && volume.guest?.node === node)
-        ? { ...volume, isHeld, storage: id, takers: takers.map((row) => row.node) }
+      const isNeeded = volume.guest?.node === node || users.has(volume.volid);
+      return isHeld || (isDiskContent(volume.content) && isNeeded)
+        ? { ...volume, isHeld, storage: id, takers, user: users.get(volume.volid) }
         : [];
-    }),
-  );
+    });
+  });
   return {
-    rows: rows.length === 0 && (!storages || listings.some(({ isPending }) => isPending)) ? undefined : rows,
+    rows:
+      rows.length === 0 && (!storages || [...listings, ...uses].some(({ isPending }) => isPending))
+        ? undefined
+        : rows,
     unread: shared
       .filter((storage) => listings[working.indexOf(storage)]?.isError ?? true)
       .map(({ id }) => id),
@@ -97,7 +108,7 @@ export function Holdings({ node, proofs }: { node: string; proofs: Schema<'Fence
         />
       ),
     },
-    { title: t('guest'), cell: (row) => guestLabel(row.guest ?? row) },
+    { title: t('guest'), cell: (row) => (row.guest ? guestLabel(row.guest) : (row.user ?? guestLabel(row))) },
     {
       title: t('heldBy'),
       cell: ({ holders }) =>

@@ -140,10 +140,10 @@ export const t = catalogue({
   nextStep: ['Next step', 'Nächster Schritt', '下一步', 'Наступний крок'],
   takeOver: ['Take over', 'Übernehmen', '接管', 'Перебрати'],
   takeOverHelp: [
-    'Start the guest on this node afterwards.',
-    'Starten Sie den Gast danach auf diesem Knoten.',
-    '之后请在此节点上启动客户机。',
-    'Потім запустіть машину на цьому вузлі.',
+    'Afterwards, give this node the guest’s configuration, and start it there.',
+    'Geben Sie diesem Knoten danach die Konfiguration des Gasts, und starten Sie ihn dort.',
+    '之后请将客户机的配置放到此节点上，并在此启动它。',
+    'Потім перенесіть конфігурацію машини на цей вузол і запустіть її там.',
   ],
   mustBeOff: [
     'This storage has not fenced {node}. Go on only if it is switched off: two writers destroy the volume.',

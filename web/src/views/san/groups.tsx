@@ -127,6 +127,7 @@ function actionsOf({ name, luns, storages, locking }: Group, free: Lun[], obstac
         },
       ],
       current: { locking },
+      danger: locking !== 'none',
       command: ['vg', 'convert', name],
       run: (params) => request('POST', `${route}/convert`, params),
     }),

@@ -190,10 +190,10 @@ export const t = catalogue({
   rollBack: ['Roll back', 'Zurücksetzen', '回滚', 'Відкотити'],
   rollBackTo: ['Roll back to {name}', 'Auf {name} zurücksetzen', '回滚到 {name}', 'Відкотити до {name}'],
   rollBackWarning: [
-    'The volume loses everything that was written since {since}. Its snapshots stay.',
-    'Das Volume verliert alles, was seit {since} geschrieben wurde. Seine Snapshots bleiben.',
-    '该卷将丢失自 {since} 以来写入的所有数据，快照会保留。',
-    'Том втратить усе, що записано після {since}. Знімки залишаться.',
+    'The volume returns to its state of {since}. Its snapshots stay, but what none of them holds is lost.',
+    'Das Volume kehrt zum Stand von {since} zurück. Seine Snapshots bleiben; was keiner davon enthält, geht verloren.',
+    '该卷将恢复到 {since} 的状态。快照会保留，但不在任何快照中的数据将丢失。',
+    'Том повернеться до стану на {since}. Знімки залишаться, а те, чого немає в жодному з них, буде втрачено.',
   ],
   removeSnapshot: [
     'Remove snapshot {name}',
