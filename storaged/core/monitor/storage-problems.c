@@ -55,8 +55,8 @@ static void add_thin_facts(Problems *list, const StorageConfig *s, double percen
         double one_percent = (double) status->total_bytes / 100;
 
         p->severity = percent >= THIN_ERROR_PERCENT ? SEVERITY_ERROR : SEVERITY_WARNING;
-        p->remedy = "guests on thin volumes pause when it is full: enlarge it, delete snapshots, run `pvesm reclaim`, "
-                    "or move volumes to another storage";
+        p->remedy = "guests on thin volumes pause when it is full: enlarge it, or free or move volumes; "
+                    "removing snapshots and `pvesm reclaim` help only while there is room";
         p->alarm.text =
                 problem_text(list, "%s; %.0f%% of its size is promised, and %.0f%% holds data", p->alarm.text,
                              (double) status->space.promised / one_percent, (double) status->space.used / one_percent);
