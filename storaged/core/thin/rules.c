@@ -34,7 +34,8 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
         uint64_t by_delay =
                 MIN(f->size, f->rate / 1000 * STEP_DELAYS * (MIN(p->delay_usec, USEC_PER_SEC) / USEC_PER_MSEC));
-        uint64_t step = MAX(MAX(p->step, by_delay), MAX(STEP_SECONDS * f->rate, f->size / STEP_FRACTION));
+        uint64_t by_rate = MIN(2 * f->size, STEP_SECONDS * f->rate); /* the rate may be that of a short burst */
+        uint64_t step = MAX(MAX(p->step, by_delay), MAX(by_rate, f->size / STEP_FRACTION));
 
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p))
                 return 0;

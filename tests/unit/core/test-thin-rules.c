@@ -24,7 +24,9 @@ static void margin_and_step_follow_the_rate_and_the_delay(void **state)
         f.rate = 1000 * MIB;
         assert_int_equal(thin_get_margin(&f, &pace), 1032 * MIB);
         assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 2032 * MIB);
-        assert_int_equal(thin_get_wanted(&f, &pace), GIB + 11032 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), GIB + 1032 * MIB + 2 * f.size);
+        f.size = f.end = 5 * GIB;
+        assert_int_equal(thin_get_wanted(&f, &pace), f.end + 11032 * MIB);
         f = (ThinFill) { .size = 8 * GIB, .limit = 1024 * GIB, .end = 8 * GIB, .rate = 125 * MIB };
         assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), f.end + (512 + 2500) * MIB);
         f.size = f.end = 2 * GIB;
