@@ -66,6 +66,24 @@ static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, 
         return sum;
 }
 
+/* The statistics list the target of a block copy, and a backup's scratch image, like the lowest layer. */
+static bool is_backing(virDomain *domain, const char *path)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+
+        if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
+                return false; /* we are asked again */
+        DISK_EACH (disk, doc)
+                for (const xmlNode *layer = disk; (layer = xml_child(layer, "backingStore"));) {
+                        const xmlNode *source = xml_child(layer, "source");
+
+                        if (str_eq(xml_get(source, "dev") ?: xml_get(source, "file"), path))
+                                return true;
+                }
+        return false;
+}
+
 static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object *disks, json_object *rows)
 {
         const virTypedParameter *name = get_field(stats, i, "name"), *path = get_field(stats, i, "path");
@@ -78,8 +96,10 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
             !guest_process_name_device(path->value.s, device) || !json_get(disks, device))
                 return 0;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
-        row = json_ensure(rows, device, json_object_new_object);
         above = measure_overlays(stats, i, name->value.s);
+        if (above > 0 && !is_backing(stats->dom, path->value.s))
+                return 0;
+        row = json_ensure(rows, device, json_object_new_object);
         if (threshold > 0 && above == 0 && is_free(stats->dom) &&
             virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0 &&
             json_add_string(row, "alert", name->value.s) < 0)

@@ -237,6 +237,14 @@ class Libvirt(RoomCase):
         self.assertGreaterEqual(self.log.count("extended"), 3)  # before, during and after the copy
         self.finish(guest)
 
+    def test_a_copy_leaves_the_reserve(self):
+        volume = self.raw(150)
+        self.domain(volume)
+        self.leave_free(150)
+        self.refused(1, f"pvesm move {volume} ibm --bwlimit 8192", "reserved for running guests")
+        sizes = self.sh(f"sed -n 's/.*extended thin disk {self.thin} .* to \\([0-9]*\\) MiB.*/\\1/p' /run/storaged.log")
+        self.assertEqual([mib for mib in map(int, sizes.split()) if mib > 150 - self.STEP], [])
+
     def test_a_copy_that_was_faster_begins_again(self):
         volume = self.raw(110)
         guest = self.domain(volume)
