@@ -112,7 +112,8 @@ static void list_disks(Job *j, ThinStorage *s)
 static ThinCall call_for(const ThinDisk *was)
 {
         ThinStorage *s = was->storage;
-        bool is_copy = was->guest && was->guest->answer_usec > 0 && !was->is_drive;
+        /* No guest waits for the target of a copy or of an overlay's merge, so these leave the reserve. */
+        bool is_copy = was->fill.above > 0 || (was->guest && was->guest->answer_usec > 0 && !was->is_drive);
 
         return (ThinCall) {
                 &s->worker, s->id, was->volname, was->uuid, .is_for_guest = !is_copy, .has_locks = s->has_locks

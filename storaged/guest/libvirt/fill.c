@@ -43,26 +43,38 @@ static int admit_disk(virDomain *domain, const char *slot, json_object *row)
         return 0;
 }
 
+static uint64_t get_number(const virDomainStatsRecord *stats, unsigned i, const char *key)
+{
+        const virTypedParameter *field = get_field(stats, i, key);
+
+        return field ? field->value.ul : 0;
+}
+
+/*
+ * A file's length counts, because what it stores omits the holes in its clusters, and QEMU knows only the end of its
+ * own writes. But the length of a preallocated one says nothing.
+ */
+static uint64_t measure_overlay(const virDomainStatsRecord *stats, unsigned i)
+{
+        const virTypedParameter *path = get_field(stats, i, "path");
+        struct statx st;
+
+        if (!path || statx(AT_FDCWD, path->value.s, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_SIZE, &st) < 0 ||
+            !S_ISREG(st.stx_mode))
+                return get_number(stats, i, "allocation");
+        if (st.stx_size >= get_number(stats, i, "capacity"))
+                return get_number(stats, i, "physical");
+        return MAX(st.stx_size, get_number(stats, i, "allocation"));
+}
+
 /* The layers of a drive have its name, and come from the top down. */
 static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, const char *drive)
 {
         const virTypedParameter *name;
         uint64_t sum = 0;
 
-        while (i-- > 0 && (name = get_field(stats, i, "name")) && str_eq(name->value.s, drive)) {
-                const virTypedParameter *path = get_field(stats, i, "path");
-                const virTypedParameter *end = get_field(stats, i, "allocation");
-                const virTypedParameter *stored = get_field(stats, i, "physical");
-                uint64_t length = 0;
-                struct statx st;
-
-                /* The end counts only since QEMU's start, and what a file stores omits the holes in its clusters. */
-                if (path && statx(AT_FDCWD, path->value.s, AT_STATX_DONT_SYNC, STATX_SIZE, &st) == 0)
-                        length = st.stx_size; /* 0 for a device */
-                else if (stored)
-                        length = stored->value.ul;
-                sum += MAX(end ? end->value.ul : 0, length) ?: 1;
-        }
+        while (i-- > 0 && (name = get_field(stats, i, "name")) && str_eq(name->value.s, drive))
+                sum += measure_overlay(stats, i) ?: 1;
         return sum;
 }
 

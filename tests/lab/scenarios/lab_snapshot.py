@@ -108,10 +108,12 @@ class Live(SnapshotCase):
 class Backups(SnapshotCase):
     """libvirt's own overlays and block jobs, on a disk with snapshots."""
 
-    def overlay(self, guest, folder="/var/lib/libvirt/images"):
+    def overlay(self, guest, folder="/var/lib/libvirt/images", is_preallocated=False):
         path = f"{folder}/{guest.name}.backup"
         self.run_on(1, f"rm -f {path}")
-        guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={path}")
+        if is_preallocated:
+            self.run_on(1, f"qemu-img create -f qcow2 -o preallocation=metadata,extended_l2=on -b {guest.disk} -F qcow2 {path}")
+        guest.virsh("snapshot-create-as", f"backup --disk-only --no-metadata --diskspec vda,file={path}" + " --reuse-external" * is_preallocated)
         return path
 
     def back_up(self, guest):
@@ -152,14 +154,16 @@ class Backups(SnapshotCase):
     def test_a_disk_has_room_for_the_overlay_that_its_guest_started_on(self):
         self.merges_after([f"{(512 << 10) + i * 256}k 4k" for i in range(512)], restarts=True)
 
-    def merges_after(self, writes, restarts=False):
+    def test_a_preallocated_overlay_counts_only_by_its_data(self):
+        self.merges_after(["512M 64M"], is_preallocated=True)
+
+    def merges_after(self, writes, restarts=False, is_preallocated=False):
         self.run_on(1, "pvesm set ibm --thin-step 16")
         self.addCleanup(self.run_on, 1, f"pvesm set ibm --thin-step {self.STEP}")
         guest = self.guest(Domain)
         guest.freeze()
-        self.overlay(guest, "/mnt/" + self.add_files())
+        overlay = self.overlay(guest, "/mnt/" + self.add_files(), is_preallocated)
         if restarts:
-            overlay = next(word for word in guest.virsh("domblklist").split() if word.startswith("/mnt/"))
             guest.virsh("destroy")
             (guest.share / "writes").write_text("".join(f"write -q {w}\n" for w in writes))
             self.run_on(1, f"""qemu-io 'json:{{"driver": "qcow2", "backing": null, "file.filename": "{overlay}"}}' < /share/writes""")
@@ -169,6 +173,7 @@ class Backups(SnapshotCase):
                 f"""qemu-monitor-command {guest.name} --hmp 'qemu-io -d virtio-disk0/virtio-backend "write -q {w}"';""" for w in writes))
             self.run_on(1, 'virsh "$(cat /share/writes)"')
         wait_until(lambda: self.lv_sizes()[os.path.basename(guest.disk)] > 72 << 20, "the volume grows", PATIENCE, 2)
+        self.assertLess(self.lv_sizes()[os.path.basename(guest.disk)], 256 << 20)
         guest.virsh("blockcommit", "vda --active --shallow --pivot")
         self.assertIn(guest.disk, guest.virsh("domblklist"))
 
