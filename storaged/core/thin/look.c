@@ -273,6 +273,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         if (state)
                 note_arrival(c->thin, g, str_eq(state, "inmigrate"));
         may_resume = str_eq(state, "io-error") && !needs_growth(c->thin, g);
+        g->is_stalled = may_resume && !has_grown;
         if (may_resume)
                 resume(j, g);
         if (str_eq(state, "running") && !g->is_admitted && thin_guest_get_agent(g) == AGENT_QEMU)

@@ -22,7 +22,13 @@ static void check_disk(Problems *list, const ThinDisk *d)
                             "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late", guest,
                             p.storage, d->volname);
         }
-        if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
+        if (d->wanted_usec > 0 && d->failure && !thin_disk_is_for_guest(d)) {
+                p.code = "THIN_DISK_STUCK";
+                p.severity = SEVERITY_WARNING;
+                p.remedy = NULL;
+                problem_add(list, &p, "thin disk %s:%s can't grow, so a merge or copy into it may fail: %s", p.storage,
+                            d->volname, d->failure);
+        } else if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
                 p.code = "THIN_DISK_STUCK";
                 p.severity = SEVERITY_ERROR;
                 p.remedy = "remove that cause; the disk then grows, and its guest continues by itself";

@@ -20,7 +20,8 @@ uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
 {
         uint64_t meanwhile = f->rate * ((p->delay_usec + THIN_POLL_USEC) / USEC_PER_MSEC) / 1000;
 
-        return MAX(p->step / 2, 2 * meanwhile + MIN(IN_FLIGHT, p->step / 4));
+        /* A burst into a nearly empty image says little about what follows. */
+        return MAX(p->step / 2, 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4));
 }
 
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)

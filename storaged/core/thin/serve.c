@@ -109,15 +109,24 @@ static void list_disks(Job *j, ThinStorage *s)
 
 /* --- one disk; `was` is a copy */
 
+bool thin_disk_is_for_guest(const ThinDisk *d)
+{
+        if (d->fill.above > 0)
+                return false;
+        /* A device that is no drive is the target of a copy, or a backup's scratch image, which can stall its guest. */
+        return d->is_drive || !d->guest || d->guest->answer_usec == 0 || d->guest->is_stalled;
+}
+
 static ThinCall call_for(const ThinDisk *was)
 {
         ThinStorage *s = was->storage;
-        /* No guest waits for the target of a copy or of an overlay's merge, so these leave the reserve. */
-        bool is_copy = was->fill.above > 0 || (was->guest && was->guest->answer_usec > 0 && !was->is_drive);
 
-        return (ThinCall) {
-                &s->worker, s->id, was->volname, was->uuid, .is_for_guest = !is_copy, .has_locks = s->has_locks
-        };
+        return (ThinCall) { &s->worker,
+                            s->id,
+                            was->volname,
+                            was->uuid,
+                            .is_for_guest = thin_disk_is_for_guest(was),
+                            .has_locks = s->has_locks };
 }
 
 static ThinDisk *find_again(const Job *j, const ThinDisk *was)
@@ -152,7 +161,7 @@ static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error 
 
         if (thin_note_failure(&d->failure, err))
                 log_warning("can't extend thin disk %s:%s: %s", s->id, d->volname, err->text);
-        if (err->code != -ENOSPC || !call_for(d).is_for_guest) {
+        if (err->code != -ENOSPC || !thin_disk_is_for_guest(d)) {
                 d->retry_usec = now_usec() + RETRY_USEC;
                 s->list_usec = MIN(s->list_usec, d->retry_usec);
                 return;

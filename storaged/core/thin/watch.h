@@ -41,6 +41,7 @@ typedef struct ThinGuest {
         bool is_admitted; /* it was running before we could have refused it, or we have refused it once */
         bool has_grown;   /* one of its disks, since it was asked */
         char *failure;    /* why it did not answer; or NULL */
+        bool is_stalled;  /* paused by an I/O error, although its drives have room */
 } ThinGuest;
 
 typedef struct ThinDisk {
@@ -92,6 +93,8 @@ void thin_plan(Core *c);
 
 /* --- serve.c */
 void thin_serve(Core *c, ThinStorage *s);
+/* Whether a guest would wait for its growth, which may then take the reserve. */
+bool thin_disk_is_for_guest(const ThinDisk *d);
 
 /* --- look.c */
 enum guest_agent thin_guest_get_agent(const ThinGuest *g);

@@ -24,6 +24,8 @@ DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory
 <disk type='block' device='disk'><driver type='raw' cache='none' discard='unmap' detect_zeroes='unmap' {options}/><source dev='{disk}'/>
 <target dev='vda'/></disk><serial type='file'><source path='/share/{name}.serial' append='on'/></serial>
 <controller type='usb' model='none'/><memballoon model='none'/></devices></domain>"""
+BACKUP = """<domainbackup mode='pull'><server transport='unix' socket='/run/backup.sock'/>
+<disks><disk name='vda' type='block'><scratch dev='{scratch}'/></disk></disks></domainbackup>"""
 
 
 class RoomCase(ThinCase):
@@ -209,12 +211,12 @@ class Running(RoomCase):
 
 
 class Libvirt(RoomCase):
-    def domain(self, volume, options=""):
+    def domain(self, volume, options="", mib=16, start=""):
         libvirt.up(self.lab)
-        guest = Filler(self, volume, 16)
+        guest = Filler(self, volume, mib)
         pathlib.Path(self.lab.share, "domain.xml").write_text(DOMAIN.format(name=guest.name, disk=guest.disk, options=options))
         self.addCleanup(self.sh, f"virsh destroy {guest.name} || true; virsh undefine {guest.name}")
-        self.sh(f"virsh define /share/domain.xml; virsh start {guest.name}")
+        self.sh(f"virsh define /share/domain.xml; virsh start {guest.name} {start}")
         return guest
 
     def finish(self, guest):
@@ -244,6 +246,15 @@ class Libvirt(RoomCase):
         self.refused(1, f"pvesm move {volume} ibm --bwlimit 8192", "reserved for running guests")
         sizes = self.sh(f"sed -n 's/.*extended thin disk {self.thin} .* to \\([0-9]*\\) MiB.*/\\1/p' /run/storaged.log")
         self.assertEqual([mib for mib in map(int, sizes.split()) if mib > 150 - self.STEP], [])
+
+    def test_a_guest_that_waits_for_its_backups_scratch_gets_the_reserve(self):
+        guest = self.domain(self.raw(1), mib=2 * self.STEP + 4, start="--paused")
+        self.sh(f"pvesm alloc ibm {self.vmid} {self.name}.qcow2 256M; pvesm activate {self.thin}")
+        self.leave_free(self.STEP)
+        pathlib.Path(self.lab.share, "backup.xml").write_text(BACKUP.format(scratch=guest.disk + ".qcow2"))
+        self.sh(f"virsh backup-begin {guest.name} /share/backup.xml --reuse-external; virsh resume {guest.name}")
+        guest.wait_done()
+        self.assertGreater(self.mib(self.thin), 2 * self.STEP)
 
     def test_a_copy_that_was_faster_begins_again(self):
         volume = self.raw(110)

@@ -33,6 +33,17 @@ static void margin_and_step_follow_the_rate_and_the_delay(void **state)
         assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), 4 * GIB + 512 * MIB);
 }
 
+static void a_burst_causes_one_small_extension(void **state)
+{
+        const ThinPace slow = { 32 * MIB, 4 * USEC_PER_SEC };
+        ThinFill f = { .size = 64 * MIB, .limit = 100 * GIB, .end = 30 * MIB, .rate = 150 * MIB };
+
+        (void) state;
+        f.size = thin_get_wanted(&f, &slow);
+        assert_in_range(f.size, 96 * MIB, 256 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &slow), 0);
+}
+
 static void a_terabyte_takes_few_segments(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB };
@@ -88,6 +99,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(margin_and_step_follow_the_rate_and_the_delay),
+                cmocka_unit_test(a_burst_causes_one_small_extension),
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
                 cmocka_unit_test(without_an_answer_all_writes_count_as_new),
