@@ -70,20 +70,28 @@ static const char *find_failure(Problems *list, json_object *entry)
         return "the task has not finished";
 }
 
-static void add_incomplete(Problems *list, const char *node, json_object *entry)
+static bool has_returned(const Core *c, const Roster *roster, const char *node, json_object *entry)
+{
+        const char *boot = roster_get_text(roster, node, "boot");
+
+        return roster_is_online(c, node) && *boot && !str_eq(boot, json_get_string(entry, "boot"));
+}
+
+static void add_incomplete(Problems *list, const Roster *roster, const char *node, json_object *entry)
 {
         Problem p = { "FENCE_INCOMPLETE", SEVERITY_ERROR, .member = node,
                       .remedy = problem_text(list, "power it off, or remove the cause and run `pvesm fence %s`", node),
                       .alarm = { "fence-incomplete", .is_shared = true } };
 
+        if (has_returned(list->core, roster, node, entry))
+                p.remedy = problem_text(list, "if it is repaired, run `pvesm unfence %s` on another node", node);
         problem_add(list, &p, "node '%s' is not fenced from all storages, and may still write: %s", node,
                     find_failure(list, entry));
 }
 
 static void add_fenced(Problems *list, const Roster *roster, const char *node, json_object *entry)
 {
-        const char *boot = roster_get_text(roster, node, "boot");
-        bool is_back = roster_is_online(list->core, node) && *boot && !str_eq(boot, json_get_string(entry, "boot"));
+        bool is_back = has_returned(list->core, roster, node, entry);
         Problem p = { is_back ? "NODE_STILL_FENCED" : "NODE_FENCED", .member = node,
                       .alarm = { "node-fenced", .is_shared = true } };
 
@@ -125,7 +133,7 @@ static void check_record(Problems *list, const Roster *roster)
                 const char *state = json_get_string(entry, "state");
 
                 if (str_eq(state, "fencing") || str_eq(state, "incomplete"))
-                        add_incomplete(list, node, entry);
+                        add_incomplete(list, roster, node, entry);
                 else if (fenced_has(roster->fenced, node))
                         add_fenced(list, roster, node, entry);
         }

@@ -284,13 +284,15 @@ static void plan_retries(Fencing *f, const Roster *roster)
 
 /* --- the record and the watchdog */
 
+/* Also where no storage can fence: only the record proves the reboot that ends a fence. */
 static void look(Core *c)
 {
         bool is_needed = c->fencing->watchdog || c->fencing->is_guarded;
 
         for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
                 is_needed =
-                        c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence");
+                        c->config->storages[i]->is_shared &&
+                        (membership_is_cluster(c->members) || fencing_step_is_offered(c->config->storages[i], "fence"));
         if (is_needed)
                 duty_want(c, &fencing_duty, 0);
 }

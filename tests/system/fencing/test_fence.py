@@ -46,6 +46,15 @@ class Fence(FenceCase):
         self.assertEqual(Path(self.server, "ganesha.conf").read_text(), before)
         self.assertEqual(os.listdir(self.server + "/x/x"), [])
 
+    def test_a_reboot_ends_a_fence_that_no_storage_could_make(self):
+        self.define(f"dir: plain\n\tpath {self.tmp}/plain\n\tcontent images\n\tshared 1\n", "plain")
+        self.denied("plain: NOT FENCED", "fence", "n3")
+        self.denied("has not reported a reboot", "unfence", "n3")
+        self.reboot(self.n3)
+        self.assertIn("pvesm unfence n3", self.n1.d.pvesm("doctor", check=False).out)
+        self.n1.d.pvesm("unfence", "n3")
+        self.n3.d.pvesm("activate", self.n3.d.alloc("plain"))
+
     def test_read_only_export(self):
         conf = Path(self.server, "ganesha.conf")
         conf.write_text(conf.read_text().replace("Access_Type = RW", "Access_Type = RO"))
