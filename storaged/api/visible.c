@@ -103,24 +103,34 @@ static bool shows_problem(const Request *r, json_object *row)
 /* Everybody is affected by these, and learns of them from refusals anyway. */
 static bool shows_common_problem(const Request *r, json_object *row)
 {
-        const char *code = json_get_string(row, "code");
+        static const char *const codes[] = { "NO_QUORUM",         "NODE_OFFLINE",     "NODE_FENCED",
+                                             "NODE_STILL_FENCED", "FENCE_INCOMPLETE", NULL };
 
-        return json_get(row, "storage") ? shows_storage(r, row)
-                                        : str_eq(code, "NO_QUORUM") || str_eq(code, "NODE_OFFLINE");
+        for (const char *const *code = codes; *code; code++)
+                if (str_eq(*code, json_get_string(row, "code")))
+                        return true;
+        return json_get(row, "storage") && shows_storage(r, row);
 }
 
-static json_object *hide_guest(json_object *row)
+/* The same problem, without the guest or the other storage that its summary names. */
+static json_object *hide_names(json_object *row)
 {
+        const char *storage = json_get_string(row, "storage"), *member = json_get_string(row, "member");
         char summary[STORAGED_ERROR_TEXT];
         const Problem p = { json_get_string(row, "code"),
                             str_eq(json_get_string(row, "severity"), "error") ? SEVERITY_ERROR : SEVERITY_WARNING,
-                            json_get_string(row, "storage"),
-                            .object = json_get_string(row, "storage"),
+                            storage,
+                            .member = member,
+                            .object = storage ?: member,
                             .check = json_get_string(row, "check"),
                             .summary = summary };
 
-        (void) snprintf(summary, sizeof(summary),
-                        "a guest has trouble with its disk on storage '%s': ask an administrator", p.storage);
+        if (storage)
+                (void) snprintf(summary, sizeof(summary),
+                                "a guest has trouble with its disk on storage '%s': ask an administrator", storage);
+        else
+                (void) snprintf(summary, sizeof(summary),
+                                "node '%s' is partly fenced, and starts no guest on a shared storage", member ?: "");
         return problem_to_json(&p, json_get_string(row, "node"));
 }
 
@@ -132,9 +142,9 @@ json_object *visible_problems(const Request *r, json_object *rows, bool is_audit
                 json_object *row = json_get_row(shown, i);
                 const char *code = json_get_string(row, "code") ?: "";
 
-                if (!str_skip(code, "THIN_DISK_") && !str_skip(code, "GUEST_"))
+                if (!str_skip(code, "THIN_DISK_") && !str_skip(code, "GUEST_") && !str_eq(code, "FENCE_INCOMPLETE"))
                         continue;
-                row = hide_guest(row);
+                row = hide_names(row);
                 if (!row || json_object_array_put_idx(shown, i, row) < 0)
                         return NULL;
         }

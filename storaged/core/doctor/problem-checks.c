@@ -20,6 +20,7 @@ const ProblemCheck problem_checks[] = {
         { "workers", problems_of_workers },
         { "storages", problems_of_storages },
         { "thin disks", problems_of_thin_disks },
+        { "drains", problems_of_drains },
         { "paths", problems_of_luns },
         { "paused guests", problems_of_paused_guests },
         { "notifications", problems_of_targets },

@@ -18,6 +18,7 @@ void problems_of_luns(Problems *list);
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
 /* storage-problems.c */
 void problems_of_storages(Problems *list);
+void problems_of_drains(Problems *list);
 /* The same for one storage. */
 void problems_of_storage(Problems *list, const StorageConfig *s);
 /* Whether its usage has reached the limit of the alarm. */

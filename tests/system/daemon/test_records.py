@@ -387,6 +387,7 @@ class Work(RecordTest):
         self.assertEqual(work["state"], "stopped")
         self.assertIn("  continue: pvesm drain old --to new\n  undo:     pvesm undrain old\n", self.d.pvesm("work", "list").out)
         self.assertEqual(self.findings("/cluster/doctor", "WORK_STOPPED"), [("WORK_STOPPED", "old")])
+        self.assertEqual(self.findings("/cluster/problems", "WORK_STOPPED"), [("WORK_STOPPED", "old")])
         self.assertEqual(self.findings("/cluster/upgrade-check", "WORK_UNFINISHED"), [("WORK_UNFINISHED", "old")])
         self.d.pvesm("cluster", "upgrade-check")
         self.d.pvesm(*work["resume"].split()[1:])
