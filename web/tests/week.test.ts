@@ -153,3 +153,14 @@ test('Sunday: a power agent is tried', async ({ page }) => {
   await act(page, 'n2', 'Remove power agent');
   await gone(page.getByText('fence_ipmilan'));
 });
+
+test("Sunday night: the colleague's open page shows a lost node", async ({ page }) => {
+  await page.goto('/');
+  await logIn(page, 'ann@pve', 'for one storage');
+  await row(page, 'old').waitFor();
+  await control('power_off', 3);
+  await see(problems(page), 'n3 is offline');
+  await see(page.getByRole('navigation'), 'Offline');
+  await control('power_on', 3);
+  await gone(page.getByRole('navigation').getByText('Offline'));
+});

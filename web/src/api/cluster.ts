@@ -1,6 +1,6 @@
-import { useMemo } from 'react';
+import { useEffect, useMemo, useRef } from 'react';
 import { compareNames } from '../i18n/format';
-import { useApi } from './queries';
+import { refresh, useApi } from './queries';
 import type { ClusterStatusRow, NodeRow, Problem } from './types';
 
 export interface ClusterNode {
@@ -50,4 +50,20 @@ export function useCluster(): Cluster {
     () => ({ ...clusterOf(status.data, plain.data), ...(lacksQuorum && { quorate: false }) }),
     [status.data, plain.data, lacksQuorum],
   );
+}
+
+/** Without Sys.Audit no event tells of a node that comes or goes. Use it once in the frame. */
+export function usePollNodes() {
+  const status = useApi<ClusterStatusRow[]>('/cluster/status', {}, { staleTime: 60_000 });
+  const { data } = useApi<NodeRow[]>(
+    status.isFetched && !status.data ? '/nodes' : undefined,
+    {},
+    { refetchInterval: 5000 },
+  );
+  const states = data?.map((row) => `${row.node} ${row.status}`).join();
+  const before = useRef(states);
+  useEffect(() => {
+    if (before.current && states && before.current !== states) refresh();
+    before.current = states;
+  }, [states]);
 }

@@ -1,4 +1,5 @@
 import { type ClusterNode, useCluster } from '../api';
+import { usePollNodes } from '../api/cluster';
 import { disconnectedSince } from '../api/live';
 import { clockTime } from '../i18n/format';
 import { StateText } from '../parts/state';
@@ -15,6 +16,7 @@ function samePageOn({ name, ip = name }: ClusterNode): string {
 export function Strips() {
   const since = useStore(disconnectedSince);
   const { nodes, quorate } = useCluster();
+  usePollNodes();
   const online = nodes.filter((node) => node.online);
   const node = nodes.find(({ local }) => local)?.name ?? location.hostname;
   return (
