@@ -20,7 +20,7 @@ const SHOWN_AT_FIRST = 3;
 /** What is wrong, why, and the next step. */
 export function Issues({ issues }: { issues: Issue[] }) {
   const [showsAll, setShowsAll] = useState(false);
-  const shown = showsAll ? issues : issues.slice(0, SHOWN_AT_FIRST);
+  const shown = showsAll || issues.length === SHOWN_AT_FIRST + 1 ? issues : issues.slice(0, SHOWN_AT_FIRST);
   if (issues.length === 0) return null;
   return (
     <ul className="issues" aria-label={word('needsAttention')}>

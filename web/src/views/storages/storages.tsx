@@ -26,7 +26,12 @@ import { useStorages } from './use-storages';
 const FILTERS = [
   { value: 'all', accepts: () => true },
   { value: 'shared', accepts: (storage: Storage) => storage.isShared },
-  { value: 'attention', accepts: ({ id }: Storage, troubled: Set<string | undefined>) => troubled.has(id) },
+  {
+    value: 'attention',
+    accepts: ({ id, working, rows }: Storage, troubled: Set<string | undefined>) =>
+      troubled.has(id) ||
+      (working.length === 0 && rows.some((row) => row.node_reason && row.state !== 'disabled')),
+  },
 ] as const;
 
 /** The reason for a failure is too long for the cell, and stands above the table. */
