@@ -229,11 +229,13 @@ static int lend(Loan *l, json_object **ret)
 /* If it fails, the borrower keeps what it has. */
 static void lend_more(Loan *l)
 {
+        const Core *c = job_get_core(l->job);
         AUTO_JSON *answer = NULL;
 
         l->is_borrower = l->is_short = true;
-        if (lock(l) < 0 || !claim_is_activator_running(&l->records->lease, job_get_core(l->job)->node) ||
-            lend(l, &answer) < 0)
+        /* The borrower may have returned it while we waited for the lock. */
+        if (lock(l) < 0 || record_exists(&c->paths, RECORD_LOAN, l->volid) <= 0 ||
+            !claim_is_activator_running(&l->records->lease, c->node) || lend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
 
