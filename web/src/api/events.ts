@@ -5,6 +5,7 @@ import { queryClient, refresh } from './queries';
 import type { StorageStatus } from './types';
 
 const BATCH_MS = 200;
+const PROGRESS_MS = 1000;
 
 type EventData = Partial<Record<'storage' | 'type' | 'status' | 'action' | 'volid' | 'node', string>>;
 
@@ -42,7 +43,25 @@ function applyBatch() {
   setTimeout(applyBatch, BATCH_MS);
 }
 
+let progress: 'idle' | 'shown' | 'outdated' = 'idle';
+
+/** A running task reports several times a second, and drawing all of that slows an upload down. */
+function showProgress() {
+  progress = 'shown';
+  noteChange('task');
+  if (!isPausing) applyBatch();
+  setTimeout(() => {
+    if (progress === 'outdated') showProgress();
+    else progress = 'idle';
+  }, PROGRESS_MS);
+}
+
 export function applyEvent(type: EventType, data: EventData) {
+  if (type === 'task' && data.status === 'running') {
+    if (progress === 'idle') showProgress();
+    else progress = 'outdated';
+    return;
+  }
   if (type === 'volume') lastVolumeEvent.set(data);
   if (type === 'status') statuses.set(keyOf(data as StorageStatus), data as StorageStatus);
   noteChange(type, data.storage);
@@ -50,6 +69,7 @@ export function applyEvent(type: EventType, data: EventData) {
   if (type === 'task' && data.status === 'stopped') {
     if (data.type?.startsWith('lun')) noteChange('lun');
     if (['imgmove', 'drain', 'separate'].includes(data.type ?? '')) noteChange('volume');
+    if (data.type === 'drain') noteChange('alarm');
     if (data.type?.endsWith('fence')) noteChange('cluster');
     if (data.type?.startsWith('ceph')) noteChange('health');
   }
