@@ -260,10 +260,9 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
         if (rt->has_hung)
                 flags |= BORROW_SUSPECT;
         if (!rt->borrower.worker && now < rt->retry_usec)
-                return error_set(
-                        err, -EAGAIN,
-                        "storage '%s': its worker has died repeatedly and is restarted in %.1f s; last reason: %s",
-                        rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
+                return error_set(err, -EAGAIN,
+                                 "storage '%s': its process keeps crashing and is restarted in %.1f s; last reason: %s",
+                                 rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
         return borrower_acquire(&rt->borrower, rt->table->lender, flags, err);
 }
 

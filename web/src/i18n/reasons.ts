@@ -78,9 +78,7 @@ const commandIn = (sentence?: string) => (sentence?.includes('storagectl ') ? 's
 
 /** Which call of which process has timed out matters only in the log. */
 const withoutWorker = (sentence: string) =>
-  sentence
-    .replace(/ to '\w+'( for \S+ s); the worker was written off/, '$1')
-    .replace('its worker has died', 'its process has crashed');
+  sentence.replace(/ to '\w+'( for \S+ s); the worker was written off/, '$1');
 
 /** The sentence in the user's language, as far as it has a translation. */
 export function reasonText<Sentence extends string | undefined>(
