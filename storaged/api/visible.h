@@ -5,8 +5,9 @@
 
 /* Of rows with `storage`. New reference; NULL: out of memory. */
 json_object *visible_storages(const Request *r, json_object *rows);
-/* The same of rows that may have one. */
-/* Whoever is no auditor gets only those of their storages, without the guests' names, and of quorum and offline nodes.
+/*
+ * Drops the problems of storages that the user may not see. Unless the user is an auditor, guests are not named, and
+ * the only other problems are a lost quorum and nodes that are offline or fenced.
  */
 json_object *visible_problems(const Request *r, json_object *rows, bool is_auditor);
 /* Whether the caller may see that volume of the request's storage. */

@@ -48,9 +48,8 @@ typedef struct Need {
         char *volid;     /* NULL: it is on none of the storages */
         StrList aliases; /* its ids, if several storages contain it */
         char *path, *format;
-        char *host_disk; /* the kernel's name of the disk that a path in /dev is, or lies on; only in a whole inventory
-                          */
-        char *pinned;    /* why it can't move */
+        char *host_disk;                             /* sdb, dm-3: the disk behind a path in /dev */
+        char *pinned;                                /* why it can't move */
         char *io_status, *device, *qdev, *node_name; /* from QEMU's query-block */
         uint64_t size;
         json_object *mirror; /* libvirt is copying it: guest/libvirt/domain.h */
@@ -124,7 +123,7 @@ bool need_is_on(const Need *n, const char *volid);
 bool need_is_on_snapshot_of(const Need *n, const char *volid);
 /* Whether the guest would use it if it ran: unlike an unused disk, or one that only a snapshot has. */
 bool need_is_current(const Need *n);
-/* Whether the guest uses it now, or may do so because its node was not asked. */
+/* Whether the guest uses it now, or may do so because it has a <vmid>.conf on a node that was not asked. */
 bool need_is_in_use(const Guest *g, const Need *n);
 /* Whether it is a drive of the current configuration: one of "disks" in JSON. */
 bool need_is_drive(const Need *n);

@@ -284,7 +284,7 @@ static void plan_retries(Fencing *f, const Roster *roster)
 
 /* --- the record and the watchdog */
 
-/* Also where no storage can fence: only the record proves the reboot that ends a fence. */
+/* A member keeps its record even if no storage can fence, because unfence needs it as proof of a reboot. */
 static void look(Core *c)
 {
         bool is_needed = c->fencing->watchdog || c->fencing->is_guarded;

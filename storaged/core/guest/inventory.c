@@ -290,7 +290,7 @@ static bool is_silent(const Asking *a, const char *node)
                (!a->query->node || str_eq(a->query->node, node));
 }
 
-/* Only of members: unlike a <vmid>.conf, a definition leaves the cluster with its node. */
+/* Only members count: unlike a <vmid>.conf, a definition leaves the cluster with its node. */
 static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList silent = STRLIST_INIT;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A stopped drain keeps its storage closed. The doctor reports that itself, but not all users of a storage may run it.
- */
+/* A stopped drain keeps its storage closed. The doctor reports that, too, but only to users with Sys.Audit. */
 #include "base/guard.h"
 #include "core/job/record.h"
 #include "core/monitor/problems.h"

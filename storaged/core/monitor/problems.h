@@ -16,9 +16,11 @@ void problems_of_workers(Problems *list);
 void problems_of_luns(Problems *list);
 /* Those of its LUNs. Returns what is wrong with one that can't be used, or NULL. */
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
+/* drain-problems.c */
+void problems_of_drains(Problems *list);
+
 /* storage-problems.c */
 void problems_of_storages(Problems *list);
-void problems_of_drains(Problems *list);
 /* The same for one storage. */
 void problems_of_storage(Problems *list, const StorageConfig *s);
 /* Whether its usage has reached the limit of the alarm. */

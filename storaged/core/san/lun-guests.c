@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only a guest's own node can follow its links, so paths are also compared by name. Links outside of /dev don't count.
- */
+/* A guest's node resolves its links in /dev. Paths are also compared by name, since that node may be offline. */
 #include "core/san/lun-guests.h"
 
 #include "core/guest/inventory.h"
