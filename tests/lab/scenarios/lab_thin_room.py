@@ -214,7 +214,10 @@ class Libvirt(RoomCase):
     def domain(self, volume, options="", mib=16, start=""):
         libvirt.up(self.lab)
         guest = Filler(self, volume, mib)
-        pathlib.Path(self.lab.share, "domain.xml").write_text(DOMAIN.format(name=guest.name, disk=guest.disk, options=options))
+        xml = DOMAIN.format(name=guest.name, disk=self.sh(f"pvesm path {volume}"), options=options)
+        if volume.startswith("files:"):
+            xml = xml.replace("type='block'", "type='file'").replace("source dev", "source file").replace(" cache='none'", "")
+        pathlib.Path(self.lab.share, "domain.xml").write_text(xml)
         self.addCleanup(self.sh, f"virsh destroy {guest.name} || true; virsh undefine {guest.name}")
         self.sh(f"virsh define /share/domain.xml; virsh start {guest.name} {start}")
         return guest
@@ -238,6 +241,12 @@ class Libvirt(RoomCase):
         self.assertLess(self.mib(self.thin), 420)
         self.assertGreaterEqual(self.log.count("extended"), 3)  # before, during and after the copy
         self.finish(guest)
+
+    def test_the_copy_of_a_sparse_file_stays_small(self):
+        volume = self.file("4G", "write -P 7 100M 40M", form="raw")
+        self.domain(volume, mib=1)
+        self.assertEqual(self.move(volume, "ibm --bwlimit 4096"), self.thin)
+        self.assertLess(self.mib(self.thin), 600)
 
     def test_a_copy_leaves_the_reserve(self):
         volume = self.raw(150)
