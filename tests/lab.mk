@@ -13,7 +13,7 @@ lab-filers:
 	$(Q)tests/lab/layer filers > /dev/null || [ $$? = 77 ]
 
 lab-zfs:
-	$(Q)tests/lab/zfs/image > /dev/null || [ $$? = 77 ]
+	$(Q)tests/lab/emulated/image > /dev/null || [ $$? = 77 ]
 
 lab-systemd:
 	$(Q)tests/lab/systemd/disks > /dev/null || [ $$? = 77 ]

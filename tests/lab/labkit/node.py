@@ -5,7 +5,7 @@ import shlex
 import shutil
 import signal
 
-from . import agent, cpus, net, zfs
+from . import agent, cpus, emulated, net
 from .state import HERE, LabError, run, wait_for
 
 MEMORY = "512M"
@@ -71,7 +71,7 @@ def boot(lab, n):
     settings = lab.settings()
     arguments = ["net.ifnames=0", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
     if n == settings.get("zfs"):
-        lab.start(name(n), zfs.argv(lab, n, arguments))
+        lab.start(name(n), emulated.argv(lab, n, arguments))
         return
     uml_dir = os.path.join(lab.dir, "uml")  # UML keeps its sockets here; the path must be short
     shutil.rmtree(os.path.join(uml_dir, name(n)), ignore_errors=True)

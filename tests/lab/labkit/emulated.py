@@ -11,7 +11,7 @@ FASTER = "mitigations=off tsc=reliable init_on_alloc=0 highres=off norandmaps no
 
 
 def image():
-    return run([os.path.join(HERE, "zfs", "image")]).stdout.strip()
+    return run([os.path.join(HERE, "emulated", "image")]).stdout.strip()
 
 
 def clock_rate():
