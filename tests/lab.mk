@@ -2,7 +2,7 @@
 # COUNT_SCALE: a tenth in check and check-lab, all of them in soak.
 LAB_JOBS ?= 2
 
-.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc lab-zfs
+.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc lab-zfs lab-nvme
 
 lab-root: lab-node lab-ceph lab-filers lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
 
@@ -12,8 +12,8 @@ lab-node lab-ceph: lab-%:
 lab-filers:
 	$(Q)tests/lab/layer filers > /dev/null || [ $$? = 77 ]
 
-lab-zfs:
-	$(Q)tests/lab/emulated/image > /dev/null || [ $$? = 77 ]
+lab-zfs lab-nvme: lab-%:
+	$(Q)tests/lab/emulated/image $* > /dev/null || [ $$? = 77 ]
 
 lab-systemd:
 	$(Q)tests/lab/systemd/disks > /dev/null || [ $$? = 77 ]

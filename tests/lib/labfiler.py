@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What the stories of SMB and GlusterFS share. Their storage is called nas."""
-import pathlib
-
 from harness import wait_until
-from labguest import Counter, Guest
+from labguest import Guest
 from labtarget import SLOW, TargetStory
 
 PATH = "/mnt/pve/nas"
@@ -17,26 +15,15 @@ class FilerStory(TargetStory):
     STORAGE = "nas"
 
     def mounts(self, n=1):
-        return self.on(n, f"grep {self.TYPE} /proc/self/mountinfo")[1]
+        return self.on(n, f"grep ' - [^ ]*{self.TYPE} ' /proc/self/mountinfo")[1]
 
     def remove(self):
         self.sh("pvesm remove nas")
         wait_until(lambda: not self.mounts(), "no mount", SLOW, 0.5)
 
-    def add_local_storage(self):
-        """The node's own file systems lack direct I/O."""
-        self.sh("""modprobe loop; truncate -s 200M /share/files.img; mkfs.ext4 -q /share/files.img
-                   mkdir /files; mount -o loop /share/files.img /files
-                   pvesm add dir files --path /files --content images --nodes n1""")
-
     def hold(self):
         """Starts a process that keeps the mount busy; returns its id."""
         return self.must(1, f"exec 3< {PATH}; setsid sleep infinity > /dev/null 2>&1 & echo $!")
-
-    def wait_for_writes(self, oracle):
-        log = pathlib.Path(self.lab.share, f"oracle-{oracle.name}.log")
-        seen = set()
-        wait_until(lambda: seen.add(log.read_bytes()) or len(seen) > 4, "the writer goes on", SLOW, 0.2)
 
     def check_nothing_else_waits(self, alive):
         self.check_status_time(alive)
@@ -91,20 +78,9 @@ class FilerStory(TargetStory):
             self.wait_state("active", n=n)
 
     def guest_migrates(self):
-        self.sh(f"pvesm alloc nas 100 '' 4M; pvesm activate {VOLUME}")
-        guest = Counter(self.lab, "counter", FILE, is_paced=True)
-        guest.start(1)
-        self.refused(f"pvesm activate {VOLUME}", "n1", 2)
-        self.refused(f"pvesm free {VOLUME}", "n1", 2)
-        self.sh(f"pvesm migrate prepare {VOLUME} --target n2")
-        self.sh(f"pvesm activate {VOLUME}", 2)
-        guest.wait_incoming(2)
-        guest.migrate(2)
-        self.sh(f"pvesm migrate commit {VOLUME}")
-        guest.moves(2, "after the migration")
-        guest.end(2)
-        self.assertEqual(guest.damage(2), [])
-        self.sh(f"pvesm deactivate {VOLUME}; pvesm free {VOLUME}", 2)
+        self.sh("pvesm alloc nas 100 '' 4M")
+        self.check_migration(VOLUME, FILE)
+        self.sh(f"pvesm free {VOLUME}", 2)
 
     def move_and_drain(self):
         self.add_local_storage()
@@ -113,10 +89,6 @@ class FilerStory(TargetStory):
         self.sh("pvesm drain nas --to files; pvesm set nas --disable 0")
         self.assertRegex(guest.volume(), "^files:")
         self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
-
-    def not_fenced(self):
-        self.refused("pvesm fence n3", f"{self.TYPE} can't fence")
-        self.sh("pvesm unfence n3 --force")
 
     def separation(self):
         guest = Guest(self, 3, 103, "nas", is_file=True)

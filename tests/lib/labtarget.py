@@ -2,11 +2,13 @@
 """What the stories of iSCSI, NVMe and the file servers share."""
 import glob
 import json
+import pathlib
 import re
 import shlex
 import shutil
 
 from harness import wait_until
+from labguest import Counter
 
 SLOW = 120
 
@@ -55,6 +57,41 @@ class TargetStory:
         dead = self.time("pvesm status")
         self.tell("time", f"status: {alive} ms with the server alive, {dead} ms without")
         self.assertLess(dead, 3 * alive + 500)
+
+    def use_stock_udev_rules(self, n=1):
+        """Those for disks, which the lab replaces with faster ones."""
+        self.sh("cd /etc/udev/rules.d; rm -f 60-lab.* 60-persistent-storage.* 60-multipath.* 60-kpartx.* 69-lvm.*; udevadm control -R", n)
+
+    def add_local_storage(self):
+        """The node's own file systems lack direct I/O."""
+        self.sh("""modprobe loop; truncate -s 200M /share/files.img; mkfs.ext4 -q /share/files.img
+                   mkdir /files; mount -o loop /share/files.img /files
+                   pvesm add dir files --path /files --content images --nodes n1""")
+
+    def wait_for_writes(self, oracle):
+        log = pathlib.Path(self.lab.share, f"oracle-{oracle.name}.log")
+        seen = set()
+        wait_until(lambda: seen.add(log.read_bytes()) or len(seen) > 4, "the writer goes on", SLOW, 0.2)
+
+    def not_fenced(self):
+        self.refused("pvesm fence n3", f"{self.TYPE} can't fence")
+        self.sh("pvesm unfence n3 --force")
+
+    def check_migration(self, volume, path):
+        self.sh(f"pvesm activate {volume}")
+        guest = Counter(self.lab, "counter", path, is_paced=True)
+        guest.start(1)
+        self.refused(f"pvesm activate {volume}", "n1", 2)
+        self.refused(f"pvesm free {volume}", "n1|support", 2)
+        self.sh(f"pvesm migrate prepare {volume} --target n2")
+        self.sh(f"pvesm activate {volume}", 2)
+        guest.wait_incoming(2)
+        guest.migrate(2)
+        self.sh(f"pvesm migrate commit {volume}")
+        guest.moves(2, "after the migration")
+        guest.end(2)
+        self.assertEqual(guest.damage(2), [])
+        self.sh(f"pvesm deactivate {volume}", 2)
 
     def run_contract(self, plugin, config, prelude="", faults=(), **options):
         shutil.copy(glob.glob("/usr/lib/*/libcmocka.so.0")[0], self.lab.share)

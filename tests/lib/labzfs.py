@@ -4,7 +4,7 @@ import pathlib
 import random
 import struct
 
-from labfiler import FilerStory
+from labcase import scaled
 from labguest import Guest
 from labtarget import SLOW, TargetStory
 
@@ -15,7 +15,6 @@ FAULTS = [f"zfs.{point}" for point in ("alloc.created", "rollback.withdrawn", "f
 class ZfsStory(TargetStory):
     """The class has SERVER, the machine with the pool."""
     STORAGE = "tank"
-    wait_for_writes = FilerStory.wait_for_writes
 
     def sh(self, script, n=1, timeout=5 * SLOW):
         return super().sh(script, n, timeout)
@@ -88,3 +87,30 @@ class ZfsStory(TargetStory):
         self.sh(f"pvesm move {guest.volume()} tank --delete 1")
         self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
         self.sh(f"rm {guest.conf}; pvesm free tank:vm-101-disk-0")
+
+    def guests_group_stays_inactive(self):
+        """The host would hold the disk open."""
+        self.use_stock_udev_rules()
+        self.sh(f"""echo 'activation {{ monitoring = 0 }}' > /etc/lvm/lvm.conf; pvesm alloc tank 100 '' 16M; pvesm activate {DISK}
+                    vgcreate inside $(readlink -f $(pvesm path {DISK})); lvcreate -an -Zn -l1 inside; pvesm deactivate {DISK}
+                    pvesm activate {DISK}; udevadm trigger -w -c add -s block; udevadm settle""")
+        self.assertNotIn("inside", self.sh("dmsetup ls"))
+        self.sh(f"pvesm deactivate {DISK}; pvesm free {DISK}")
+
+    def long_list(self, shell=""):
+        """`shell` runs a command on the server, as Proxmox VE does."""
+        def sizes():
+            return {row["volid"]: row["size"] for row in self.data("list tank")}
+
+        count = scaled(1000)
+        self.server("zfs create -V 1M tank/data/vm-100-disk-0")
+        self.server(f"seq {count} | xargs -P8 -I% zfs create -sV 1M -o volmode=none tank/data/vm-900-disk-%")
+        begin, middle, end = map(int, self.sh(f"""date +%s%3N; pvesm list tank > /dev/null; date +%s%3N
+            {shell} zfs list -Hp -d1 -t volume,filesystem -o name,volsize,origin,type,refquota tank/data > /dev/null; date +%s%3N""").split())
+        self.server("date > /tank/data/written; zpool sync")
+        again, done = map(int, self.sh("date +%s%3N; pvesm list tank > /dev/null; date +%s%3N").split())
+        self.tell("time", f"{count} volumes: {middle - begin} ms, then {done - again} ms; `zfs list` {end - middle} ms")
+        self.server("zfs set volsize=2M tank/data/vm-100-disk-0")
+        self.assertEqual(sizes()[DISK], 2 << 20)
+        self.server("zfs destroy tank/data/vm-900-disk-1")
+        self.assertEqual(len(sizes()), count)

@@ -10,7 +10,8 @@ from pathlib import Path
 TABLE = Path("tests/parts")
 ALWAYS = "always"
 ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
-NEEDS = {"lab", "ceph", "fc", "filers", "zfs", "systemd", "release", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "once"}
+NEEDS = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "release", "web", "clients", "valgrind", "libfuzzer",
+         "debian", "lintian", "alone", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The machine with OpenZFS. The module needs Debian's own kernel, so QEMU emulates it, on the same networks as the other nodes."""
+"""Machines with OpenZFS or NVMe, which User-Mode Linux lacks. QEMU emulates them, on the same networks as the other nodes."""
 import os
 import re
 
@@ -10,8 +10,8 @@ DISKS = ("vdb", "vdc", "vdd")  # they outlive a power cut
 FASTER = "mitigations=off tsc=reliable init_on_alloc=0 highres=off norandmaps no_timer_check"
 
 
-def image():
-    return run([os.path.join(HERE, "emulated", "image")]).stdout.strip()
+def image(name):
+    return run([os.path.join(HERE, "emulated", "image"), name]).stdout.strip()
 
 
 def clock_rate():
@@ -22,13 +22,13 @@ def clock_rate():
 
 def argv(lab, n, arguments):
     """arguments: for the kernel."""
-    files = lab.settings()["zfs-image"]
+    files = lab.settings()["image"]
     words = [qemu.PROGRAM, "-accel", "tcg", "-m", "1536", "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot", "-serial", "stdio",
              "-device", "virtio-rng-pci", "-kernel", f"{files}/vmlinuz", "-initrd", f"{files}/initrd",
              "-append", " ".join(["console=ttyS0 panic=-1", FASTER, f"tsc_early_khz={clock_rate()}", *arguments]),
              "-drive", f"file={files}/root.img,format=raw,if=virtio,readonly=on"]
     for name in DISKS:
-        with open(os.path.join(lab.dir, name), "ab") as disk:
+        with open(os.path.join(lab.dir, f"{name}.{n}"), "ab") as disk:
             disk.truncate(1 << 30)
         words += ["-drive", f"file={disk.name},format=raw,if=virtio,cache=unsafe"]
     for tag, path in ("share", lab.share), ("build", lab.build):

@@ -27,9 +27,9 @@ def all_of(lab):
 
 
 def machines(lab):
-    """The nodes, and the ZFS server behind the last one."""
+    """The nodes, and the ZFS or NVMe server behind the last one."""
     settings = lab.settings()
-    return range(1, max(settings["nodes"], settings.get("zfs") or 0) + 1)
+    return range(1, max([settings["nodes"], *settings.get("emulated", [])]) + 1)
 
 
 def check(lab, n):
@@ -70,7 +70,7 @@ def boot(lab, n):
     """Switches the node on; wait_ready() tells when it answers."""
     settings = lab.settings()
     arguments = ["net.ifnames=0", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
-    if n == settings.get("zfs"):
+    if n in settings.get("emulated", []):
         lab.start(name(n), emulated.argv(lab, n, arguments))
         return
     uml_dir = os.path.join(lab.dir, "uml")  # UML keeps its sockets here; the path must be short
@@ -95,7 +95,7 @@ def answers(lab, n, seconds=3):
 
 
 def wait_ready(lab, n, seconds=None):
-    seconds = seconds or (600 if lab.settings().get("systemd") or n == lab.settings().get("zfs") else 60)
+    seconds = seconds or (600 if lab.settings().get("systemd") or n in lab.settings().get("emulated", []) else 60)
 
     def probe():
         if not is_up(lab, n):
