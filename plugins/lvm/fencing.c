@@ -11,10 +11,8 @@
 
 #include "lvm/cutoff.h"
 #include "lvm/dlm.h"
-#include "lvm/reservation.h"
+#include "lvm/reservation-protocol.h"
 
-#define METHOD "SCSI reservation"
-#define TRIAL "SCSI WRITE of no blocks on each path"
 #define KEY "0x%016" PRIx64
 #define PROGRAM_MS 20000
 
@@ -23,6 +21,7 @@ typedef struct Walk {
         const Vg *vg;
         uint64_t key;
         const char *device;
+        const ReservationProtocol *protocol; /* NVMe's, if any LUN has it */
         unsigned n_accepted, n_refused;
 } Walk;
 
@@ -42,6 +41,8 @@ static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR),
                         continue;
                 w->device = w->vg->pvs[i].device;
                 r = fail(w, reservation_init(&lun, w->device), "read the reservation of", err);
+                if (lun.protocol == &reservation_nvme)
+                        w->protocol = lun.protocol;
                 if (r >= 0)
                         r = fn(w, &lun, err);
         }
@@ -73,7 +74,7 @@ static void tell_multipathd(const Walk *w, const Reservation *lun)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char key[32];
 
-        (void) snprintf(key, sizeof(key), KEY "%s", w->key, reservation_is_lasting(lun) ? ":aptpl" : "");
+        (void) snprintf(key, sizeof(key), KEY "%s", w->key, lun->is_lasting ? ":aptpl" : "");
         if (run(w->call->host, (const char *[]) { "multipathd", "setprkey", "map", lun->map, "key", key, NULL },
                 &ignored) == 0)
                 (void) run(w->call->host, (const char *[]) { "multipathd", "setprstatus", "map", lun->map, NULL },
@@ -106,7 +107,7 @@ static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
         }
         if (r >= 0)
                 r = fail(w, reservation_register(lun, w->key), "register this node's key on", err);
-        if (r >= 0 && w->call && lun->map[0])
+        if (r >= 0 && w->call && lun->map[0] && lun->protocol == &reservation_scsi && reservation_read(lun) == 0)
                 tell_multipathd(w, lun);
         return r;
 }
@@ -228,7 +229,7 @@ static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
         int r = each_lun(w, confirm, err);
 
         return r < 0 ? r
-                     : fencing_answer(w->call, true, METHOD,
+                     : fencing_answer(w->call, true, w->protocol->method,
                                       "%zu of %zu LUNs of volume group %s reserved without its key", w->vg->n_pvs,
                                       w->vg->n_pvs, l->vg);
 }
@@ -247,7 +248,7 @@ static int act_try(Walk *w, STORAGED_ERR)
         int r = each_lun(w, try_write, err);
 
         return r < 0 ? r
-                     : fencing_answer(w->call, w->n_accepted == 0, TRIAL, "%s on %u of %u paths",
+                     : fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, "%s on %u of %u paths",
                                       w->n_accepted ? "accepted" : "reservation conflict",
                                       w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
 }
@@ -286,7 +287,10 @@ static int ignore_unsupported(int r)
 
 int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
 {
-        Walk w = { .call = f, .vg = &l->state, .key = strtoull(fencing_get(f, "key"), NULL, 16) };
+        Walk w = { .call = f,
+                   .protocol = &reservation_scsi,
+                   .vg = &l->state,
+                   .key = strtoull(fencing_get(f, "key"), NULL, 16) };
         int r;
 
         if (str_eq(f->action, "fence-lockspaces"))

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * SCSI-3 persistent reservations on one LUN. Errors: -EBADE: reservation conflict; -EOPNOTSUPP: the LUN lacks the
- * command; -ENOLINK: no path answers.
+ * Persistent reservations on one SCSI LUN or NVMe namespace. Errors: -EBADE: reservation conflict; -EOPNOTSUPP: the LUN
+ * lacks the command; -ENOLINK: no path answers.
  */
 #include <stdint.h>
 
@@ -11,21 +11,31 @@
 #define RESERVATION_TYPE 7u /* write exclusive, all registrants */
 #define RESERVATION_KEYS_MAX 4095u
 
-typedef struct Reservation {
-        StrList paths; /* "sda": those that are up */
-        char map[128]; /* of multipath, or "" */
-        unsigned type; /* 0: the LUN is not reserved */
+typedef struct Reservation Reservation;
+struct Change;
+
+typedef struct ReservationProtocol {
+        const char *method, *trial; /* their names in a proof */
+        int (*read)(int fd, Reservation *r);
+        int (*change)(int fd, const struct Change *c);
+        int (*try_write)(int fd, bool is_reserved);
+} ReservationProtocol;
+
+struct Reservation {
+        const ReservationProtocol *protocol;
+        StrList paths;             /* "sda": those that are up */
+        char map[128];             /* of multipath, or "" */
+        unsigned type;             /* 0: the LUN is not reserved */
+        bool can_last, is_lasting; /* the array keeps keys and reservation across a power loss */
         size_t n_keys;
         uint64_t keys[RESERVATION_KEYS_MAX]; /* one for each registered path of each host */
-} Reservation;
+};
 
-/* Finds the paths below a block device and reads the state. -ENOTBLK: it is not on exactly one SCSI LUN. */
+/* Finds the paths below a block device and reads the state. -ENOTBLK: it is not on exactly one LUN. */
 int reservation_init(Reservation *r, const char *device);
 void reservation_deinit(Reservation *r);
 int reservation_read(Reservation *r);
 bool reservation_has_key(const Reservation *r, uint64_t key);
-/* Whether the array keeps keys and reservation across a power loss (APTPL). */
-bool reservation_is_lasting(const Reservation *r);
 /* Whether a key has the form that LVM and storaged use. */
 bool reservation_is_lvm_key(uint64_t key);
 
@@ -34,7 +44,7 @@ int reservation_register(const Reservation *r, uint64_t key);
 int reservation_unregister(const Reservation *r, uint64_t key);
 
 int reservation_reserve(const Reservation *r, uint64_t key);
-int reservation_release(const Reservation *r, uint64_t key);
+int reservation_release(Reservation *r, uint64_t key);
 /* Removes the reservation and all keys. */
 int reservation_clear(const Reservation *r, uint64_t key);
 /* Removes another host's key from all its paths, and aborts its commands if the LUN supports that. */

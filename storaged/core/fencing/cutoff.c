@@ -301,6 +301,23 @@ static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_er
         return try_both_sides(x, ret, err);
 }
 
+/* To an NVMe target, clones with one host identifier are one host: the key of either lets both write. */
+static int check_own_identity(const Cutoff *x, const CutoffProof *proof, struct storaged_error *err)
+{
+        const char *id = roster_get_text(x->roster, x->node, "nvme-host");
+
+        for (size_t i = 0; *id && str_skip(proof->method, "NVMe") && i < x->roster->nodes.n; i++) {
+                const char *other = x->roster->nodes.items[i];
+
+                if (stays(x, other) && strcasecmp(id, roster_get_text(x->roster, other, "nvme-host")) == 0)
+                        return error_set(err, -EBUSY,
+                                         "nodes '%s' and '%s' have the same /etc/nvme/hostid, so the array can't tell "
+                                         "them apart",
+                                         x->node, other);
+        }
+        return 0;
+}
+
 static int pass(const char *point, struct storaged_error *err)
 {
         int r = fault_point(point);
@@ -336,7 +353,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
         if (r < 0)
                 return r;
         take_proof(answer, ret);
-        return try_both_sides(x, ret, err);
+        return check_own_identity(x, ret, err) ?: try_both_sides(x, ret, err);
 }
 
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
 
@@ -291,7 +292,7 @@ static int list_addresses(StrList *ret)
 int roster_make_record(bool has_watchdog, json_object **ret)
 {
         AUTO(strlist_deinit) StrList list = STRLIST_INIT;
-        AUTO(freep) char *boot = NULL, *addresses = NULL;
+        AUTO(freep) char *boot = NULL, *nvme_host = NULL, *addresses = NULL;
         AUTO_JSON *o = json_object_new_object();
         int r = fs_read_file("/proc/sys/kernel/random/boot_id", ROSTER_BOOT_SIZE, &boot, NULL);
 
@@ -300,9 +301,11 @@ int roster_make_record(bool has_watchdog, json_object **ret)
         if (r < 0)
                 return r;
         boot[strcspn(boot, "\n")] = '\0';
+        if (fs_read_file("/etc/nvme/hostid", LINE_MAX, &nvme_host, NULL) >= 0)
+                nvme_host[strspn(nvme_host, "0123456789abcdefABCDEF-")] = '\0';
         addresses = strlist_join(&list, ",");
         if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
-            json_add_bool01(o, "watchdog", has_watchdog) < 0)
+            json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
                 return -ENOMEM;
         *ret = TAKE(o);
         return 0;

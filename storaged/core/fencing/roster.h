@@ -21,8 +21,8 @@ typedef struct Roster {
         bool is_cluster;     /* else `nodes` are the directories in nodes/ */
         StrList nodes;       /* by their ids */
         json_object *fenced; /* core/nodes/fenced.h */
-        json_object
-                *records; /* {NODE: {"boot", "addresses", "watchdog"}}, as each node wrote it; also former members' */
+        /* {NODE: {"boot", "addresses", "nvme-host", "watchdog"}}, as each node wrote it; also former members' */
+        json_object *records;
         RemovedNodes removed;
         json_object *host_ids;
         FencingOptions options;

@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "../../../plugins/lvm/reservation-nvme.c"
+#include "../../../plugins/lvm/reservation-scsi.c"
 #include "../../../plugins/lvm/reservation.c"
 
 #define OWN_KEY UINT64_C(0x1000000000000003)
@@ -37,7 +39,7 @@ int __wrap_ioctl(int fd, unsigned long request, sg_io_hdr_t *io)
 
 static void new_path_is_registered_unless_the_key_was_preempted(void **state)
 {
-        AUTO(reservation_deinit) Reservation lun = { .n_keys = 1, .keys = { OWN_KEY } };
+        AUTO(reservation_deinit) Reservation lun = { &reservation_scsi, .n_keys = 1, .keys = { OWN_KEY } };
 
         (void) state;
         assert_true(strlist_adds(&lun.paths, "null") >= 0);
