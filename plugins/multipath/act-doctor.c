@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "multipath/actions.h"
+#include "multipath/inventory.h"
 
 static void row(Act *a, const char *severity, const char *code, const char *object, const char *action,
                 const char *summary)
@@ -23,13 +24,6 @@ static bool is_friendly(const char *name)
 {
         return strncmp(name, "mpath", 5) == 0 && name[5] &&
                name[5 + strspn(name + 5, "abcdefghijklmnopqrstuvwxyz")] == '\0';
-}
-
-static bool is_san(json_object *lun)
-{
-        const char *t = act_text(lun, "transport");
-
-        return *act_text(lun, "dm") || strcmp(t, "fc") == 0 || strcmp(t, "iscsi") == 0 || strcmp(t, "sas") == 0;
 }
 
 static size_t check_lun(Act *a, json_object *lun)
@@ -77,7 +71,7 @@ int act_doctor(Act *a)
         for (size_t i = 0; i < json_object_array_length(luns); i++) {
                 json_object *lun = json_object_array_get_idx(luns, i);
 
-                if (!is_san(lun))
+                if (!inventory_needs_daemon(lun) && !json_get(lun, "fabric"))
                         continue;
                 n_san++;
                 n_found += check_lun(a, lun);

@@ -13,6 +13,7 @@
 
 #include "wire/json.h"
 #include "multipath/lun.h"
+#include "wire/json-rows.h"
 #include "common/sysfs.h"
 
 typedef struct LunTable {
@@ -272,15 +273,40 @@ static void distrust(Inventory *inv, const char *changed)
                         path_list_distrust(&inv->paths, inv->paths.items[i].dev);
 }
 
+bool inventory_needs_daemon(json_object *lun)
+{
+        const char *t = json_get_string(lun, "transport");
+
+        return json_get(lun, "dm") || str_eq(t, "fc") || str_eq(t, "iscsi") || str_eq(t, "sas");
+}
+
+/* The kernel itself joins the paths of NVMe. A SAS disk with one path is inside the node. */
+static bool has_only_nvme(json_object *luns)
+{
+        bool has_nvme = false;
+        json_object *lun;
+
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++) {
+                bool is_inside = str_eq(json_get_string(lun, "transport"), "sas") && !json_get(lun, "dm") &&
+                                 json_count_rows(json_get(lun, "paths")) == 1;
+
+                if (inventory_needs_daemon(lun) && !is_inside)
+                        return false;
+                has_nvme |= json_get(lun, "fabric") != NULL;
+        }
+        return has_nvme;
+}
+
 /* absent: multipathd is not running. kernel: the maps come from the kernel, so they are complete without multipathd. */
-static json_object *daemon_to_json(const InventoryRound *round)
+static json_object *daemon_to_json(const InventoryRound *round, json_object *luns)
 {
         json_object *o = json_object_new_object();
 
         json_add_int(o, "running", round->maps_error == NULL);
         json_add_int(o, "absent", round->has_no_daemon);
         json_add_int(o, "kernel", 1);
-        json_add_text(o, "error", round->maps_error);
+        if (!round->has_no_daemon || !has_only_nvme(luns))
+                json_add_text(o, "error", round->maps_error);
         return o;
 }
 
@@ -328,7 +354,7 @@ int inventory_collect(Inventory *inv, const InventoryRound *round, json_object *
         }
         json_add_new(o, "luns", rows);
         json_add_new(o, "ports", inventory_ports(round->sys));
-        json_add_new(o, "multipathd", daemon_to_json(round));
+        json_add_new(o, "multipathd", daemon_to_json(round, rows));
         *ret = TAKE(o);
         return 0;
 }

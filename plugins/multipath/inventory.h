@@ -40,5 +40,7 @@ typedef struct InventoryRound {
 void inventory_deinit(Inventory *inv);
 /* {"luns": […], "ports": […], "multipathd": {…}}; new reference. */
 int inventory_collect(Inventory *inv, const InventoryRound *round, json_object **ret);
+/* Whether multipathd is responsible for this row of "luns". */
+bool inventory_needs_daemon(json_object *lun);
 /* inventory-ports.c: FC hosts and remote ports, iSCSI sessions; new reference. */
 json_object *inventory_ports(int sys);

@@ -264,6 +264,8 @@ json_object *lun_to_json(const Lun *l, int sys)
                 json_add_text(o, "product", first->model);
                 json_add_text(o, "serial", first->serial);
                 json_add_text(o, "transport", first->transport);
+                if (strcmp(first->transport, "nvme") == 0 && first->initiator[0])
+                        json_add_int(o, "fabric", 1);
         }
         json_add_text(o, "state", judge(l, n_usable, reason, sizeof(reason)));
         json_add_text(o, "reason", reason);

@@ -34,7 +34,7 @@ static bool is_shared(json_object *lun)
         for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
                 if (str_eq(json_get_string(lun, "transport"), words[i]))
                         return true;
-        return json_get(lun, "dm") != NULL;
+        return json_get(lun, "dm") || json_get(lun, "fabric");
 }
 
 static void worsen(json_object *row, const char *state)

@@ -11,7 +11,7 @@
 const char *const lun_common_keys[] = { "wwid",      "size",         "vendor",     "product",  "serial",
                                         "transport", "name",         "device",     "content",  "signature",
                                         "label",     "vg",           "lock_type",  "storages", "held",
-                                        "names",     "lookalike_of", "partitions", NULL };
+                                        "names",     "lookalike_of", "partitions", "fabric",   NULL };
 const char *const lun_cell_keys[] = { "state",      "size",  "n_paths", "n_active", "reason",
                                       "reason_msg", "since", "lost",    NULL };
 

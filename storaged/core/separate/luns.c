@@ -46,7 +46,7 @@ int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struc
         if (r < 0)
                 return r;
         JSON_EACH (asked, json_get(matrix, "nodes"))
-                if (json_get(asked, "error"))
+                if (json_get(asked, "error") && (json_get(asked, "doubt") || !json_get(asked, "no_multipathd")))
                         return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s",
                                          json_get_string(asked, "node") ?: "", json_get_string(asked, "error") ?: "");
         JSON_EACH (lun, json_get(matrix, "luns"))

@@ -8,7 +8,8 @@ const SHARED_TRANSPORTS = ['fc', 'iscsi', 'sas'];
 /** The inventory also lists the disks inside a node, which no other node is expected to see. */
 export function isOnSan(lun: Lun): boolean {
   const views = Object.values(lun.nodes);
-  return SHARED_TRANSPORTS.includes(lun.transport ?? '') || views.length > 1 || mostPaths(lun) > 1;
+  const isRemote = !!lun.fabric || SHARED_TRANSPORTS.includes(lun.transport ?? '');
+  return isRemote || views.length > 1 || mostPaths(lun) > 1;
 }
 
 export const hasAlias = (lun: Lun) => !!lun.name && lun.name !== lun.wwid;
