@@ -67,6 +67,7 @@
 #include "core/pve/manage.h"
 #include "core/pve/thin-nodes.h"
 #include "core/san/lun-job.h"
+#include "core/san/lun-dependents.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
 #include "core/separate/separate.h"
@@ -445,7 +446,9 @@ static void on_luns_changed(Core *c, json_object *inventory)
 
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
-        return job_ha_check_storage(j, d, err) ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
+        int r = job_ha_check_storage(j, d, err) ?: job_lun_check_dependents(j, d, err);
+
+        return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 
 /* Proxmox VE's own code would never give a lease back. */

@@ -18,6 +18,7 @@
 #include "core/fencing/locks.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
+#include "core/guest/inventory.h"
 #include "core/ha-store/store.h"
 #include "core/job/each.h"
 #include "core/job/record.h"
@@ -50,19 +51,33 @@ static bool has_volume_on(const StrList *volumes, const char *storage)
         return false;
 }
 
+/* Proxmox VE takes no lease on a whole LUN. */
+static bool has_guest_on(const Inventory *configs, const char *storage)
+{
+        INVENTORY_EACH (g, configs)
+                GUEST_EACH_NEED (n, g)
+                        if (need_is_current(n) && volid_is_on(n->volid, storage))
+                                return true;
+        return false;
+}
+
 /* Also storages that are disabled or no longer list the node: it may still have their volumes open. */
 static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
         bool is_known = job_held_volumes(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
+        bool are_guests_known = job_read_configs(j, node, &guests, &why) >= 0;
         const Config *config = job_get_core(j)->config;
 
         for (size_t i = 0; i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
                 bool is_listed = s->nodes.n == 0 || strlist_has(&s->nodes, node);
+                bool is_unused =
+                        is_known && are_guests_known && !has_volume_on(&held, s->id) && !has_guest_on(&guests, s->id);
 
-                if (!s->is_shared || s->contents == STORAGED_CONTENT_NONE)
+                if (!s->is_shared || (s->contents == STORAGED_CONTENT_NONE && is_unused))
                         continue;
                 if (is_listed && s->nodes.n == 1)
                         job_log(j, "%s: skipped, because no other node has it", s->id);

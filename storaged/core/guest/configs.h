@@ -5,5 +5,3 @@
 
 /* local.c: reads the layers of other nodes' guests, as far as their disks are on shared storages. */
 int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
-/* Appends those of one node, or (NULL) of all, by VMID. They are not running, and their paths are not looked up. */
-int job_read_configs(Job *j, const char *node, Inventory *ret, struct storaged_error *err);

@@ -3,6 +3,7 @@
 #include "core/san/lun-guests.h"
 
 #include "core/guest/inventory.h"
+#include "core/san/lun.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
@@ -32,7 +33,7 @@ static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lu
         const char *wwid = json_get_string(lun, "wwid") ?: "";
         char path[2 * WWID_SIZE], *partition;
 
-        if (change == LUN_TAKEN && n->volid && wwid_is_same(wwid_in_volid(n->volid), wwid))
+        if (change == LUN_TAKEN && luns_is_volume(lun, n->volid))
                 return true;
         if (!n->path || !str_skip(n->path, "/dev/"))
                 return false;

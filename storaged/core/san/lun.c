@@ -357,6 +357,16 @@ bool luns_is_also_called(json_object *lun, const char *name)
         return false;
 }
 
+bool luns_is_volume(json_object *lun, const char *volid)
+{
+        const char *name = wwid_in_volid(volid ?: ""), *serial = json_get_string(lun, "serial");
+
+        if (name[0] == 'S' && serial && str_ends_with(name + 1, serial) &&
+            name[strlen(name) - strlen(serial) - 1] == '_')
+                return true; /* SVENDOR_MODEL_SERIAL */
+        return name[0] && (wwid_is_same(name, json_get_string(lun, "wwid") ?: "") || luns_is_also_called(lun, name));
+}
+
 json_object *luns_find_in(json_object *inventory, const char *wwid)
 {
         json_object *luns = json_get(inventory, "luns"), *found = find_exactly(luns, wwid);

@@ -34,5 +34,7 @@ json_object *luns_find_in(json_object *inventory, const char *wwid);
 int luns_resolve(const Core *c, const char *text, char ret[static WWID_SIZE], struct storaged_error *err);
 /* Whether the LUN has that name besides its WWID. */
 bool luns_is_also_called(json_object *lun, const char *name);
+/* Whether a volume id names the LUN. Proxmox VE takes any of its links in /dev/disk/by-id for that. */
+bool luns_is_volume(json_object *lun, const char *volid);
 /* Invalidates the inventory. names: kernel names of disks, with blanks, or "all": the worker's cache of these, too. */
 void luns_touch(Core *c, const char *names);

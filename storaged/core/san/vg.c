@@ -226,7 +226,8 @@ static int check_bases(const Vg *v, struct storaged_error *err)
         for (size_t i = 0; i < config->n_storages; i++) {
                 const char *base = storage_config_get(config->storages[i], "base");
 
-                if (base && wwid_is_same(wwid_in_volid(base), v->wwid))
+                if (base &&
+                    (wwid_is_same(wwid_in_volid(base), v->wwid) || luns_is_volume(luns_find(v->core, v->wwid), base)))
                         return error_set(err, -EBUSY,
                                          "LUN %s is the base of storage '%s': remove that storage, which keeps its "
                                          "volumes, and add it again without a base",

@@ -14,6 +14,26 @@
 
 /* --- records */
 
+int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                AUTO(vg_record_deinit) VgRecord record = { 0 };
+                bool is_taken = str_eq(storage_config_get(s, "base"), volid);
+
+                if (storage_get_volume_group(s))
+                        group_read_record(c, s, &record);
+                for (size_t k = 0; k < record.n_pvs; k++)
+                        is_taken |= wwid_is_same(record.pvs[k].lun, wwid_in_volid(volid));
+                if (is_taken)
+                        return error_set(
+                                err, -EBUSY,
+                                "volume '%s' holds the disks of storage '%s': give the guest one of those instead",
+                                volid, s->id);
+        }
+        return 0;
+}
+
 static bool read_in(const Core *c, enum record_kind kind, const StorageConfig *s, VgRecord *ret)
 {
         AUTO(freep) char *path = NULL;

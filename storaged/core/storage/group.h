@@ -9,6 +9,8 @@
 
 /* Waits only for a moment. *ret stays empty if there is no record, or if it can't be read. */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret);
+/* -EBUSY if the volume, a whole LUN, has the volume group of a storage. */
+int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_error *err);
 /* Removes the records of a storage, so that a new one of that name starts afresh. */
 void job_group_forget(Job *j, const char *storage);
 /* Removes the records of storages that are no longer defined. */

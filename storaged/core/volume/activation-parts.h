@@ -20,6 +20,7 @@ struct Activation {
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */
         enum ticket_state decision; /* of commit and abort */
         bool is_forced;
+        bool takes_lun;                     /* it activates a whole LUN */
         bool is_shared_disk;                /* shared-disk.h */
         bool is_renewed;                    /* prepare: there was a ticket already */
         bool is_taken_over;                 /* from `before`, which is restored if the plugin refuses */

@@ -19,6 +19,7 @@
 #include "core/ha-store/fenceable.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/group.h"
+#include "core/volume/held.h"
 #include "core/volume/shared-disk.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
@@ -110,6 +111,8 @@ static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error 
         a->job = j;
         a->given = json_object_get(j->args);
         a->is_forced = json_get_bool(a->given, "force", false);
+        a->takes_lun = j->op == &volume_ops[VOLUME_ACTIVATE] && s && s->type &&
+                       (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);
         r = records_name(j->core, j->storage, j->volname, s && s->is_shared, a, err);
         if (r >= 0 && group_list_siblings(j->core, s, &a->siblings) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
@@ -144,6 +147,8 @@ static void load_run(Aside *work)
         a->result = records_load(a, &a->failure);
         for (size_t i = 0; i < a->siblings.n && a->sibling_refusal.code == 0; i++)
                 (void) check_sibling(&work->core->paths, a, a->siblings.items[i], &a->sibling_refusal);
+        if (a->takes_lun && a->ticket_path)
+                (void) held_check_lun(work->core, a->volid, activation_here(a), &a->sibling_refusal);
         if (a->result >= 0 && a->ticket_path)
                 a->result = shared_disk_get(&work->core->paths, a->volid, &a->failure);
         a->is_shared_disk = a->ticket_path && a->result > 0;
@@ -676,7 +681,8 @@ void activation_begin(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (activation_new(j, &j->activation, &err) < 0)
+        if (activation_new(j, &j->activation, &err) < 0 ||
+            (j->activation->takes_lun && group_check_lun_is_free(j->core, j->activation->volid, &err) < 0))
                 volume_job_end(j, NULL, &err);
         else
                 work_begin(j->activation, load_run, work_done_well, sync_lease);

@@ -5,6 +5,7 @@
 
 #include "core/volume/lease.h"
 #include "wire/json.h"
+#include "wire/wwid.h"
 
 typedef struct Search {
         held_fn fn;
@@ -72,4 +73,28 @@ int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_err
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
         return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+}
+
+typedef struct LunSearch {
+        const char *volid, *here;
+        struct storaged_error found;
+} LunSearch;
+
+static int note_same_lun(void *userdata, const char *node, const char *volume)
+{
+        LunSearch *s = userdata;
+
+        if (!str_eq(node, s->here) && !str_eq(volume, s->volid) &&
+            wwid_is_same(wwid_in_volid(volume), wwid_in_volid(s->volid)))
+                (void) error_set(&s->found, -EBUSY, "volume '%s' is the same LUN as '%s', which is active on node '%s'",
+                                 s->volid, volume, node);
+        return 0;
+}
+
+int held_check_lun(Core *c, const char *volid, const char *here, struct storaged_error *err)
+{
+        LunSearch s = { volid, here };
+        int r = search(c, &(Search) { note_same_lun, &s }, err);
+
+        return s.found.code < 0 ? error_set(err, s.found.code, "%s", s.found.text) : r;
 }

@@ -87,7 +87,8 @@ class Nvme(TargetStory, FcCase):
     def volume_group(self):
         self.sh(f"pvesm vg add {WWID} --vgname fast --locking none")
         self.sh(f"pvesm add lvm fast --vgname fast --base {VOLUME}; pvesm alloc fast 100 '' 4M; pvesm activate fast:vm-100-disk-0")
-        self.sh("pvesm set san --disable 1")
+        self.refused("pvesm set san --disable 1", "storage 'fast' is on a LUN")
+        self.sh("pvesm set san --disable 1 --force")
         wait_until(lambda: "stays logged in" in self.sh("cat /run/storaged.log"), "the warning", SLOW, 1)
         self.sh("pvesm deactivate fast:vm-100-disk-0; pvesm remove fast")
         self.remove()
