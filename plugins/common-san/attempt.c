@@ -30,6 +30,15 @@ static int lock(int fd, int command)
         return fcntl(fd, command, &(struct flock) { .l_type = F_WRLCK }) < 0 ? -errno : 0;
 }
 
+/* Without a result, the last one would stand, however good it was. */
+static void on_deadline(int number)
+{
+        const Attempt result = { .code = -ETIMEDOUT, .end_usec = now_usec(), .cause = "the server does not answer" };
+
+        (void) number;
+        _exit(pwrite(RESULT_FD, &result, sizeof(result), 0) < 0);
+}
+
 /* The daemon takes the end of the worker's socket for the end of the worker, so nothing else may stay open. */
 static bool detach(Target *t, int fd)
 {
@@ -43,6 +52,7 @@ static bool detach(Target *t, int fd)
         t->sys = dup2(sys, RESULT_FD + 1);
         closefrom(RESULT_FD + 2);
         (void) signal(SIGTERM, SIG_DFL);
+        (void) signal(SIGALRM, on_deadline);
         (void) alarm(DEADLINE_S);
         return true;
 }

@@ -3,14 +3,18 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 
 #include "base/clock.h"
+#include "base/proc.h"
 #include "common-san/dirs.h"
 #include "common/stream.h"
 #include "common/sysfs.h"
 #include "common/use.h"
 #include "wire/json-rows.h"
 
+#define MULTIPATH_MS 5000
+#define POLL_MS 200
 #define SECTOR 512u
 #define RELINK_USEC (5 * USEC_PER_SEC)
 
@@ -116,6 +120,36 @@ static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
         return -ENOENT;
 }
 
+static bool has_new_session(const Target *t)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+
+        (void) target_list_sessions(t, &sessions, NULL);
+        VEC_EACH (s, &sessions)
+                if (s->is_new)
+                        return true;
+        return false;
+}
+
+static bool awaits_map(const Disk *d)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        const char *const argv[] = { "multipath", "-c", d->path, NULL };
+
+        return str_skip(d->block, "sd") &&
+               proc_run(&(ProcSpec) { argv, -1, -1, .deadline_ms = MULTIPATH_MS }, &result, NULL) == 0 &&
+               result.status == 0;
+}
+
+/* After a boot, guests start as soon as there is a session: before the kernel, udev and multipathd are done with it. */
+static void wait_for_volume(const Target *t, STORAGED_VOL)
+{
+        Disk d;
+
+        while (has_new_session(t) && (find_volume(t, vol, &d, NULL) < 0 || access(d.link, F_OK) < 0 || awaits_map(&d)))
+                (void) poll(NULL, 0, POLL_MS);
+}
+
 /* --- links */
 
 int luns_make_link(const Target *t, const Disk *d)
@@ -170,7 +204,8 @@ bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files)
         return fd < 0 && errno != ENXIO && errno != ENOENT;
 }
 
-int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
+/* Returns 1 if there is one. */
+static int find_used(const Target *t, const Sessions *sessions, bool with_maps, Disk *ret, STORAGED_ERR)
 {
         AUTO(open_files_deinit) OpenFiles files = { 0 };
         AUTO(disks_deinit) Disks disks = { 0 };
@@ -179,11 +214,34 @@ int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
         if (r >= 0 && disks.n > 0)
                 r = open_files_read(&files, err);
         VEC_EACH (d, &disks)
-                if (r >= 0 && luns_is_used(t, d, &files))
-                        r = error_set(err, -EBUSY,
-                                      "storage '%s': this node stays logged in while LUN %s (%s) is in use", t->storage,
-                                      d->volname, d->block);
+                if (r >= 0 && (with_maps || !disk_has_map(d)) && luns_is_used(t, d, &files)) {
+                        *ret = *d;
+                        return 1;
+                }
         return r;
+}
+
+int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
+{
+        Disk d = { 0 };
+        int r = find_used(t, sessions, true, &d, err);
+
+        return r <= 0 ? r
+                      : error_set(err, -EBUSY, "storage '%s': this node stays logged in while LUN %s (%s) is in use",
+                                  t->storage, d.volname, d.block);
+}
+
+int luns_check_replaceable(const Target *t, const Session *s, STORAGED_ERR)
+{
+        Session copy = *s;
+        Disk d = { 0 };
+        int r = find_used(t, &(Sessions) { &copy, 1 }, false, &d, err);
+
+        return r <= 0 ? r
+                      : error_set(err, -EBUSY,
+                                  "the session has the old secret, and %s is in use without multipath: go back to that "
+                                  "secret, or stop its users",
+                                  d.block);
 }
 
 /* --- the operations */
@@ -242,9 +300,11 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
 {
         char path[PATH_MAX];
         Disk d;
-        int r = luns_path(self, vol, snap, path, sizeof(path), err) ?: find_volume(self, vol, &d, err);
+        int r = luns_path(self, vol, snap, path, sizeof(path), err);
 
         (void) mode;
+        wait_for_volume(self, vol);
+        r = r ?: find_volume(self, vol, &d, err);
         if (r < 0)
                 return r;
         if (access(d.link, F_OK) < 0)

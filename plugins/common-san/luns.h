@@ -14,6 +14,8 @@ bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files);
 void luns_keep_links(Target *t);
 /* -EBUSY if anything on this node uses a LUN of these sessions. */
 int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR);
+/* -EBUSY if a new session in the place of this one would leave a user with a dead device. */
+int luns_check_replaceable(const Target *t, const Session *s, STORAGED_ERR);
 
 /* Operations of the plugin contract; `self` is a Target. */
 extern const struct storaged_feature_row luns_features[];

@@ -16,13 +16,15 @@
 
 /* --- in the background */
 
-static int log_in(const Target *t, const Offer *here, bool has_other_portals, STORAGED_ERR)
+static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         AUTO(closep) int lock = attempt_lock_portal(t, &here->portal, err);
         int r = lock < 0 ? lock : target_list_sessions(t, &sessions, err);
         const Session *s = sessions_find(&sessions, here->portal.text);
 
+        if (s && t->transport->update)
+                t->transport->update(t, s, here);
         if (r < 0 || (s && s->is_live))
                 return r;
         if (t->host->root[0])
@@ -31,9 +33,9 @@ static int log_in(const Target *t, const Offer *here, bool has_other_portals, ST
                 r = t->transport->try_login(t, here, err);
                 if (r < 0 || !s->is_ours || !t->transport->is_outdated || !t->transport->is_outdated(t, s))
                         return r;
-                r = t->transport->logout(t, s, err);
+                r = luns_check_replaceable(t, s, err) ?: t->transport->logout(t, s, err);
         }
-        return r ?: t->transport->login(t, here, has_other_portals, err);
+        return r ?: t->transport->login(t, here, err);
 }
 
 static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
@@ -45,7 +47,7 @@ static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
         if (r < 0)
                 return r;
         routes_remember(t, p, p->is_name ? &(Offers) { &here, 1 } : &offers);
-        return p->is_name ? 0 : log_in(t, &here, (target_get(t, "portals") ? t->portals.n : offers.n) > 1, err);
+        return p->is_name ? 0 : log_in(t, &here, err);
 }
 
 /* --- in the worker */

@@ -47,6 +47,10 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "name", name);
         jsonw_add_string(&b, "file", san_transport.initiator_file);
+        if (san_transport.get_id && san_transport.get_id(host, name, NULL) == 0) {
+                jsonw_add_string(&b, "id", name);
+                jsonw_add_string(&b, "id-file", san_transport.id_file);
+        }
         jsonw_object_end(&b);
         return strbuf_error(&b) < 0 ? error_oom(err) : fn(userdata, b.data, b.len);
 }

@@ -3,10 +3,13 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <sys/stat.h>
+#include <time.h>
 
 #include "common/text.h"
 
 #define SECRET_FILE_MAX 8192
+#define NEW_SESSION_S 20
 
 bool target_name_is_valid(const char *name)
 {
@@ -131,6 +134,14 @@ int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR)
 
         /* -ENOENT: the transport's module is not loaded yet. */
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't read the sessions in /sys: %s", strerror(-r)) : 0;
+}
+
+/* sysfs dates an entry when it is first looked up, so a session is never newer than that. */
+bool session_entry_is_new(const Target *t, int dir, const char *name)
+{
+        struct stat st;
+
+        return !t->host->root[0] && fstatat(dir, name, &st, 0) == 0 && labs(time(NULL) - st.st_ctime) < NEW_SESSION_S;
 }
 
 const Session *sessions_find(const Sessions *sessions, const char *portal)

@@ -15,6 +15,7 @@ typedef struct Session {
         char name[32]; /* in sysfs */
         Portal portal;
         bool is_live;
+        bool is_new;  /* its disks may still be on their way */
         bool is_ours; /* made for this storage; no other is ever ended */
 } Session;
 
@@ -43,20 +44,24 @@ typedef struct Target Target;
 typedef struct Transport {
         const char *type;
         unsigned port;
-        const char *initiator_file;
+        const char *initiator_file, *id_file;
         int (*compare_names)(const char *a, const char *b);
         /* These never wait for the network. */
         int (*get_initiator)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
+        /* A second name that must be unique, from `id_file`; or NULL. */
+        int (*get_id)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
         int (*list_sessions)(const Target *t, Sessions *ret);
         int (*list_disks)(const Target *t, const Session *s, Disks *ret);
         /* These may. */
         int (*discover)(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);
         /* Whether the target would accept this node. Leaves no session. */
         int (*try_login)(const Target *t, const Offer *o, STORAGED_ERR);
-        int (*login)(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR);
+        int (*login)(const Target *t, const Offer *o, STORAGED_ERR);
         int (*logout)(const Target *t, const Session *s, STORAGED_ERR);
         /* Whether the session reconnects with a secret that the storage no longer has; or NULL. */
         bool (*is_outdated)(const Target *t, const Session *s);
+        /* Upkeep of a portal that has a session; or NULL. */
+        void (*update)(const Target *t, const Session *s, const Offer *o);
         /* Removes what logins have stored on the node; or NULL. */
         void (*forget)(const Target *t);
 } Transport;
@@ -90,8 +95,15 @@ bool target_name_is_valid(const char *name);
 /* Stands for the storage and `text` in names of limited length. */
 uint32_t target_hash(const Target *t, const char *text);
 
+/* For Session.is_new, from its entry in sysfs. */
+bool session_entry_is_new(const Target *t, int dir, const char *name);
 /* Prefers a live one. `portal` NULL: to any portal. */
 const Session *sessions_find(const Sessions *sessions, const char *portal);
+
+static inline bool disk_has_map(const Disk *d)
+{
+        return !str_eq(d->block, d->path);
+}
 
 static inline void sessions_deinit(Sessions *v)
 {

@@ -6,6 +6,20 @@
 
 #define SLOW_FAILOVER_S 30
 
+/* open-iscsi can't give a session another secret. */
+static int check_secret(const Target *t, const Session *s, storaged_finding_fn fn, void *userdata)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const struct storaged_finding f = {
+                sizeof(f), "ISCSI_OLD_SECRET", "warning", why.text,
+                "move its guests away and reboot this node, before the session has to reconnect"
+        };
+
+        return s->is_ours && session_is_outdated(t, s) && luns_check_replaceable(t, s, &why) == -EBUSY
+                       ? fn(userdata, &f)
+                       : 0;
+}
+
 static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
@@ -15,6 +29,8 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
                                             "node.session.timeo.replacement_timeout and log in again" };
         int r = target_list_sessions(self, &sessions, err);
 
+        VEC_EACH (s, &sessions)
+                r = r ?: check_secret(self, s, fn, userdata);
         for (size_t i = 0; r == 0 && sessions.n > 1 && i < sessions.n; i++) {
                 unsigned long seconds = session_get_timeout(self, &sessions.items[i]);
 

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
+#include <poll.h>
 
 #include "base/proc.h"
 #include "common-san/dirs.h"
@@ -19,6 +20,8 @@
 
 #define ISCSIADM_MS 45000
 #define ISCSIADM(err, ...) run((const char *const[]) { "iscsiadm", __VA_ARGS__, NULL }, err)
+#define BOUND_MS 10000
+#define POLL_MS 100
 #define EXIT_SESSION_EXISTS 15
 
 /* Which one applies was chosen when open-iscsi was built. */
@@ -53,8 +56,7 @@ static int add_defaults(const Target *t, StrBuf *record, STORAGED_ERR)
         return r;
 }
 
-static int make_record(const Target *t, const Offer *o, const char *iface, bool has_other_portals, StrBuf *ret,
-                       STORAGED_ERR)
+static int make_record(const Target *t, const Offer *o, const char *iface, StrBuf *ret, STORAGED_ERR)
 {
         Chap chap;
         int r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: add_defaults(t, ret, err);
@@ -72,9 +74,6 @@ static int make_record(const Target *t, const Offer *o, const char *iface, bool 
         for (size_t i = 0; i < N_CHAP_PARTS; i++)
                 if (chap.parts[i][0])
                         strbuf_addf(ret, "node.session.auth.%s = %s\n", chap_keys[i], chap.parts[i]);
-        /* With a single portal, waiting is better than an I/O error. */
-        if (has_other_portals)
-                strbuf_adds(ret, "node.session.timeo.replacement_timeout = 15\n");
         return strbuf_error(ret) < 0 ? error_oom(err) : 0;
 }
 
@@ -140,7 +139,52 @@ static int log_in(const Offer *o, const char *iface, const char *record, STORAGE
         return r ?: ISCSIADM(err, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I", iface, "--login");
 }
 
-int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR)
+/* A site may have bound the portal to its interfaces. A session of ours would keep Proxmox VE from logging in to those.
+ */
+static bool log_in_as_bound(const Target *t, const Offer *o)
+{
+        bool is_bound = false;
+
+        for (size_t i = 0; !t->lun_owner && i < ELEMENTSOF(databases); i++) {
+                AUTO(globfree) glob_t found = { 0 };
+                char pattern[PATH_MAX];
+
+                (void) snprintf(pattern, sizeof(pattern), "%s/nodes/%s/%s,%u,*/*", databases[i], o->target,
+                                o->portal.host, o->portal.port);
+                (void) glob(pattern, 0, NULL, &found);
+                for (size_t k = 0; k < found.gl_pathc; k++) {
+                        const char *iface = basename(found.gl_pathv[k]);
+
+                        if (!str_eq(iface, "default") && !str_skip(iface, "storaged-"))
+                                is_bound |= ISCSIADM(NULL, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I",
+                                                     iface, "--login", "--no_wait") == 0;
+                }
+        }
+        return is_bound;
+}
+
+/* Not every interface reaches every portal, so one session is enough. */
+static bool wait_for_session(const Target *t, const Portal *p)
+{
+        for (unsigned ms = 0; ms < BOUND_MS; ms += POLL_MS) {
+                AUTO(sessions_deinit) Sessions sessions = { 0 };
+                const Session *s = session_list(t, &sessions) < 0 ? NULL : sessions_find(&sessions, p->text);
+
+                if (s && s->is_live)
+                        return true;
+                (void) poll(NULL, 0, POLL_MS);
+        }
+        return false;
+}
+
+/* An interface may have been down when the others logged in. */
+void login_update(const Target *t, const Session *s, const Offer *o)
+{
+        if (!s->is_ours && !t->host->root[0])
+                (void) log_in_as_bound(t, o);
+}
+
+int login_begin(const Target *t, const Offer *o, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf record = STRBUF_INIT;
@@ -148,11 +192,11 @@ int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGE
         int r;
 
         session_name_iface(t, &o->portal, iface);
-        r = make_record(t, o, iface, has_other_portals, &record, err);
+        r = make_record(t, o, iface, &record, err);
         if (r < 0)
                 return r;
         remove_records(t, iface);
-        if (log_in(o, iface, record.data, &why) == 0)
+        if ((log_in_as_bound(t, o) && wait_for_session(t, &o->portal)) || log_in(o, iface, record.data, &why) == 0)
                 return 0;
         remove_records(t, iface);
         return probe_login(t, o, err)

@@ -3,7 +3,8 @@
 /* Makes and ends the kernel's sessions, by open-iscsi. */
 #include "common-san/target.h"
 
-int login_begin(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR);
+int login_begin(const Target *t, const Offer *o, STORAGED_ERR);
+void login_update(const Target *t, const Session *s, const Offer *o);
 int login_end(const Target *t, const Session *s, STORAGED_ERR);
 /* Removes the storage's records from open-iscsi's database. */
 void login_forget(const Target *t);

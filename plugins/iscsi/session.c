@@ -50,9 +50,9 @@ static int on_session(void *userdata, int dir, const char *name, uint64_t inode)
         const Walk *w = userdata;
         const Target *t = w->target;
         char value[VALUE_MAX], iface[IFACE_MAX];
-        Session s = { 0 };
+        Session s = { .is_new = session_entry_is_new(t, dir, name) };
 
-        (void) dir, (void) inode;
+        (void) inode;
         (void) snprintf(s.name, sizeof(s.name), "%.31s", name);
         /* The persistent address is the one before any redirection. */
         if (strcasecmp(get(t, &s, "targetname", value), t->name) != 0 || !read_portal(t, &s, "persistent_"))

@@ -19,5 +19,6 @@ const Transport san_transport = {
         .login = login_begin,
         .logout = login_end,
         .is_outdated = session_is_outdated,
+        .update = login_update,
         .forget = login_forget,
 };

@@ -9,13 +9,17 @@
 #include "common-san/luns.h"
 #include "common/sysfs.h"
 #include "common/text.h"
+#include "common/work.h"
 #include "nvme/probe.h"
+#include "nvme/secrets.h"
 #include "wire/wwid.h"
 
 #define FABRICS "/dev/nvme-fabrics"
 #define VALUE_MAX 256
 /* A lost controller reconnects for ever. When all are lost, I/O fails after two minutes. */
-#define TIMEOUTS "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=120"
+#define PATIENCE_S "120"
+#define TIMEOUTS "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=" PATIENCE_S
+#define SYSFS_MS 10000
 
 typedef struct Walk {
         const Target *target;
@@ -51,9 +55,9 @@ static int on_controller(void *userdata, int dir, const char *name, uint64_t ino
         const Walk *w = userdata;
         const Target *t = w->target;
         unsigned port = NVME_PORT;
-        Session s = { 0 };
+        Session s = { .is_new = session_entry_is_new(t, dir, name) };
 
-        (void) dir, (void) inode;
+        (void) inode;
         (void) snprintf(s.name, sizeof(s.name), "%.31s", name);
         if (!str_eq(get(t, &s, "subsysnqn", value), t->name) || !str_eq(get(t, &s, "transport", value), "tcp") ||
             sscanf(get(t, &s, "address", value), "traddr=%63[^,],trsvcid=%u", address, &port) < 1 ||
@@ -120,31 +124,185 @@ static int mark_as_ours(const Target *t, int fabrics, STORAGED_ERR)
         if (read(fabrics, text, sizeof(text) - 1) < 0 || sscanf(text, "instance=%u", &instance) != 1)
                 return error_set(err, -EIO, "the kernel did not name the new controller");
         (void) snprintf(text, sizeof(text), "nvme%u", instance);
+        for (size_t i = 0; i < N_SECRETS; i++) { /* the kernel shows them to everyone */
+                (void) snprintf(mark, sizeof(mark), "class/nvme/%s/%s", text, secret_options[i]);
+                if (fchmodat(t->sys, mark, 0600, 0) < 0)
+                        break; /* it has no such file */
+        }
         r = name_mark(t, text, mark) ?: text_write(mark, "");
         return r < 0 ? error_set(err, r, "can't record controller %s: %s", text, strerror(-r)) : 0;
 }
 
-int controller_create(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR)
+/* Before any write, the device lists the options that the kernel knows. */
+static bool can_authenticate(void)
+{
+        char options[2048];
+
+        return sysfs_text(AT_FDCWD, FABRICS, options, sizeof(options)) > 0 && strstr(options, secret_options[0]) &&
+               (access("/sys/module/nvme_auth", F_OK) == 0 || access("/sys/module/nvme_common", F_OK) == 0);
+}
+
+/* Returns the open device, and in *ret_errno how the kernel has answered. */
+static int ask_kernel(const Target *t, const Offer *o, const char *more, int *ret_errno, STORAGED_ERR)
 {
         AUTO(strbuf_deinit) StrBuf options = STRBUF_INIT;
         AUTO(closep) int fd = -EBADF;
         char nqn[TARGET_NAME_MAX], id[TARGET_NAME_MAX];
-        int r = probe_login(t, o, err) ?: probe_get_host_nqn(t->host, nqn, err) ?: probe_get_host_id(t->host, id, err);
+        Secrets secrets;
+        int r = probe_get_host_nqn(t->host, nqn, err) ?: probe_get_host_id(t->host, id, err);
 
-        (void) has_other_portals;
-        if (r < 0)
+        fd = r ?: secrets_read(t, &secrets, err) ?: open_fabrics(err);
+        if (fd < 0)
+                return fd;
+        if (secrets.texts[SECRET_HOST][0] && !can_authenticate())
+                return error_set(err, -ENOPKG, "the kernel of node '%s' lacks DH-HMAC-CHAP: install a newer one",
+                                 t->host->node);
+        strbuf_addf(&options, "transport=tcp,nqn=%s,traddr=%s,trsvcid=%u,hostnqn=%s,hostid=%s,%s", o->target,
+                    o->portal.host, o->portal.port, nqn, id, more);
+        for (size_t i = 0; i < N_SECRETS; i++)
+                if (secrets.texts[i][0])
+                        strbuf_addf(&options, ",%s=%s", secret_options[i], secrets.texts[i]);
+        if (strbuf_error(&options) < 0)
+                return error_oom(err);
+        *ret_errno = write(fd, options.data, options.len) < 0 ? errno : 0;
+        return TAKE_FD(fd);
+}
+
+/*
+ * Only the kernel speaks DH-HMAC-CHAP. Told to expect a discovery controller, it authenticates, and then gives up with
+ * EINVAL. So the trial creates no disk, and leaves nothing behind if it is killed.
+ */
+static int try_secrets(const Target *t, const Offer *o, const char *nqn, STORAGED_ERR)
+{
+        int answer = 0;
+        AUTO(closep) int fd = ask_kernel(t, o, "discovery", &answer, err);
+
+        if (fd < 0 || answer == EINVAL)
+                return fd < 0 ? fd : 0;
+        if (answer == EKEYREJECTED || answer == ECONNREFUSED || answer == EIO)
+                return error_set(err, -EKEYREJECTED,
+                                 "login refused: DH-HMAC-CHAP failed; compare the secrets with those of the host %s on "
+                                 "the array",
+                                 nqn);
+        return error_set(err, -EIO, "the target accepts this node, but the kernel can't connect (%s); see dmesg",
+                         strerror(answer));
+}
+
+int controller_try(const Target *t, const Offer *o, STORAGED_ERR)
+{
+        char nqn[TARGET_NAME_MAX];
+        Secrets secrets;
+        int r = secrets_read(t, &secrets, err) ?: probe_get_host_nqn(t->host, nqn, err) ?: probe_login(t, o, err);
+
+        if (r == 0 && secrets.texts[SECRET_TARGET][0]) /* the kernel would connect all the same */
+                return error_set(err, -EPROTO,
+                                 "the target did not prove its identity: give the host %s both secrets on the array",
+                                 nqn);
+        if (r <= 0)
                 return r;
-        fd = open_fabrics(err);
-        strbuf_addf(&options, "transport=tcp,nqn=%s,traddr=%s,trsvcid=%u,hostnqn=%s,hostid=%s," TIMEOUTS, o->target,
-                    o->portal.host, o->portal.port, nqn, id);
-        if (fd < 0 || strbuf_error(&options) < 0)
-                return fd < 0 ? fd : error_oom(err);
-        if (write(fd, options.data, options.len) >= 0)
-                return mark_as_ours(t, fd, err);
-        return errno == EALREADY
-                       ? 0
-                       : error_set(err, -EIO,
-                                   "the target accepts this node, but the kernel can't connect (%m); see dmesg");
+        if (!secrets.texts[SECRET_HOST][0])
+                return error_set(err, -EKEYREJECTED, "login refused: set 'dhchap-secret' to the secret of the host %s",
+                                 nqn);
+        return try_secrets(t, o, nqn, err);
+}
+
+static int create(const Target *t, const Offer *o, const char *options, STORAGED_ERR)
+{
+        int answer = 0;
+        AUTO(closep) int fd = controller_try(t, o, err) ?: ask_kernel(t, o, options, &answer, err);
+
+        if (fd < 0 || answer == EALREADY)
+                return fd < 0 ? fd : 0;
+        if (answer != 0)
+                return error_set(err, -EIO,
+                                 "the target accepts this node, but the kernel can't connect (%s); see dmesg",
+                                 strerror(answer));
+        return mark_as_ours(t, fd, err);
+}
+
+int controller_create(const Target *t, const Offer *o, STORAGED_ERR)
+{
+        return create(t, o, TIMEOUTS, err);
+}
+
+static bool lacks_secrets(const Target *t, const Session *s, const Secrets *secrets)
+{
+        char value[VALUE_MAX];
+
+        for (size_t i = 0; i < N_SECRETS; i++)
+                if (secrets->texts[i][0] && !str_eq(get(t, s, secret_options[i], value), secrets->texts[i]))
+                        return true;
+        return false;
+}
+
+static bool has_disks_of(const Target *t, const Session *s, const Session *other)
+{
+        AUTO(disks_deinit) Disks own = { 0 }, wanted = { 0 };
+        size_t n = 0;
+
+        if (controller_list_disks(t, s, &own) < 0 || controller_list_disks(t, other, &wanted) < 0)
+                return false;
+        VEC_EACH (a, &wanted)
+                VEC_EACH (b, &own)
+                        n += str_eq(a->block, b->block);
+        return n == wanted.n;
+}
+
+/*
+ * The new controller comes first, and the old one goes in a later round. The kernel can give a controller new secrets,
+ * but deadlocks if the connection fails meanwhile.
+ */
+static void renew_secrets(const Target *t, const Offer *o)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        const Session *old = NULL, *new = NULL;
+        Secrets secrets;
+
+        if (secrets_read(t, &secrets, NULL) < 0 || controller_list(t, &sessions) < 0)
+                return;
+        VEC_EACH (s, &sessions)
+                if (s->is_ours && str_eq(s->portal.text, o->portal.text))
+                        *(lacks_secrets(t, s, &secrets) ? &old : &new) = s;
+        if (old && !new)
+                (void) create(t, o, TIMEOUTS ",duplicate_connect", NULL);
+        else if (old && new->is_live && has_disks_of(t, new, old))
+                (void) controller_delete(t, old, NULL);
+}
+
+/*
+ * The kernel deletes a controller that is refused, and a disk with its last controller: guests would lose it for good.
+ * So new secrets are used before they are needed, and disks wait for our next controller (since Linux 6.16).
+ */
+void controller_update(const Target *t, const Session *s, const Offer *o)
+{
+        AUTO(disks_deinit) Disks disks = { 0 };
+        char path[128];
+
+        if (s->is_ours)
+                (void) controller_list_disks(t, s, &disks);
+        VEC_EACH (d, &disks) {
+                (void) snprintf(path, sizeof(path), "/sys/block/%s/delayed_removal_secs", d->path);
+                if (sysfs_number(AT_FDCWD, path, 1) == 0)
+                        (void) work_write(path, PATIENCE_S, SYSFS_MS, NULL); /* the next update tries again */
+        }
+        renew_secrets(t, o);
+}
+
+int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        static const struct storaged_finding old = {
+                sizeof(old), "NVME_OLD_SECRET", "warning",
+                "a controller still has the old secret, and may be refused after an outage",
+                "if this lasts for more than a minute, compare the secrets with those on the array, and see dmesg"
+        };
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        Secrets secrets;
+        int r = secrets_read(self, &secrets, err) ?: target_list_sessions(self, &sessions, err);
+
+        VEC_EACH (s, &sessions)
+                if (s->is_ours && lacks_secrets(self, s, &secrets))
+                        return fn(userdata, &old);
+        return r;
 }
 
 int controller_delete(const Target *t, const Session *s, STORAGED_ERR)

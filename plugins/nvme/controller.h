@@ -5,5 +5,8 @@
 
 int controller_list(const Target *t, Sessions *ret);
 int controller_list_disks(const Target *t, const Session *s, Disks *ret);
-int controller_create(const Target *t, const Offer *o, bool has_other_portals, STORAGED_ERR);
+int controller_try(const Target *t, const Offer *o, STORAGED_ERR);
+int controller_create(const Target *t, const Offer *o, STORAGED_ERR);
 int controller_delete(const Target *t, const Session *s, STORAGED_ERR);
+void controller_update(const Target *t, const Session *s, const Offer *o);
+int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);

@@ -8,14 +8,17 @@ const Transport san_transport = {
         .type = "nvme",
         .port = NVME_PORT,
         .initiator_file = HOST_NQN_FILE,
+        .id_file = HOST_ID_FILE,
         .compare_names = strcmp,
         .get_initiator = probe_get_host_nqn,
+        .get_id = probe_get_host_id,
         .list_sessions = controller_list,
         .list_disks = controller_list_disks,
         .discover = probe_discover,
-        .try_login = probe_login,
+        .try_login = controller_try,
         .login = controller_create,
         .logout = controller_delete,
+        .update = controller_update,
 };
 
 #define FIXED (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)
@@ -26,6 +29,10 @@ const Transport san_transport = {
 static const struct storaged_property properties[] = {
         PORTAL(FIXED),
         { "target", STORAGED_PROPERTY_STRING, FIXED, .description = "NQN of the subsystem." },
+        { "dhchap-secret", STORAGED_PROPERTY_STRING, STORAGED_PROPERTY_SECRET,
+          .description = "DH-HMAC-CHAP secret by which the nodes prove their identity." },
+        { "dhchap-ctrl-secret", STORAGED_PROPERTY_STRING, STORAGED_PROPERTY_SECRET,
+          .description = "DH-HMAC-CHAP secret by which the target proves its identity." },
         SAN_STORE_PROPERTIES,
         { 0 },
 };
@@ -36,6 +43,7 @@ static const struct storaged_scan scan_schema = { scan_params, san_store_scan_co
 static const struct storaged_field form[] = {
         { .property = "portal" },
         { .property = "target", .scan = "nvme", .column = "target", .params = "portal=portal" },
+        { .property = "dhchap-secret" },
         { .property = "storage" },
         { .property = "content" },
         { .property = "nodes" },
@@ -53,6 +61,7 @@ static struct storaged_plugin nvme_plugin = {
         .form = form,
         .traits = &traits,
         .scan_schema = &scan_schema,
+        .health = controller_health,
         SAN_STORE_MEMBERS,
 };
 

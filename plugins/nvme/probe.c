@@ -100,7 +100,7 @@ static int visit(const Target *t, const Portal *p, const char *subsystem, Offers
         r = tcp_connect(&q, subsystem, nqn, id);
         if (r >= 0 && offers)
                 r = tcp_discover(&q, offers);
-        return r < 0 ? explain(&q, r, nqn, err) : 0;
+        return r < 0 ? explain(&q, r, nqn, err) : !offers && (q.result & CONNECT_WANTS_AUTHENTICATION);
 }
 
 /* Some arrays offer discovery on every port, others only on its own. */

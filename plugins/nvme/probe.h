@@ -9,4 +9,5 @@
 int probe_get_host_nqn(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
 int probe_get_host_id(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);
+/* Returns 1 if the target goes on to ask for authentication. */
 int probe_login(const Target *t, const Offer *o, STORAGED_ERR);

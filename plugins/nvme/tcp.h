@@ -9,6 +9,7 @@
 
 #define NVME_PORT 4420u
 #define HOST_ID_SIZE 16
+#define CONNECT_WANTS_AUTHENTICATION (3u << 17) /* in `result` */
 
 enum { STATUS_INVALID_PARAMETER = 0x182, STATUS_INVALID_HOST = 0x184 };
 

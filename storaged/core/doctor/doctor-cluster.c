@@ -190,16 +190,17 @@ static void check_unshared(Doctor *d)
 
 /* --- the names by which targets know the nodes */
 
-static void compare_initiator(Doctor *d, const Answers *answers, const NodeAnswer *a)
+static void compare_initiator(Doctor *d, const Answers *answers, const NodeAnswer *a, const char *key,
+                              const char *file_key)
 {
-        const char *name = json_get_string(a->data, "name");
+        const char *name = json_get_string(a->data, key);
         char action[512];
 
         (void) snprintf(action, sizeof(action),
                         "put a new name into %s on one of them, allow it on the array, and reboot that node",
-                        json_get_string(a->data, "file") ?: "its configuration");
+                        json_get_string(a->data, file_key) ?: "its configuration");
         for (const NodeAnswer *other = answers->items; name && other < a; other++) {
-                if (strcasecmp(name, json_get_string(other->data, "name") ?: "") != 0)
+                if (strcasecmp(name, json_get_string(other->data, key) ?: "") != 0)
                         continue;
                 next_row(d, a->node, "identity");
                 doctor_row(d, "error", "INITIATOR_NAME_SHARED", name, action,
@@ -224,8 +225,10 @@ static void check_initiators(Doctor *d)
                         continue;
                 (void) snprintf(path, sizeof(path), "/actions/%s/initiator", s->type_name);
                 doctor_ask_nodes(d->job, path, &answers);
-                for (size_t k = 0; k < answers.n; k++)
-                        compare_initiator(d, &answers, &answers.items[k]);
+                for (size_t k = 0; k < answers.n; k++) {
+                        compare_initiator(d, &answers, &answers.items[k], "name", "file");
+                        compare_initiator(d, &answers, &answers.items[k], "id", "id-file");
+                }
         }
 }
 

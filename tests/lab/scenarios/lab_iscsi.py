@@ -49,7 +49,8 @@ class Tgt(IscsiCase):
         self.prepare(1)
         self.start_tgt()
         self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.whole_luns,
-                   self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite)
+                   self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite, self.bound_interfaces,
+                   self.new_secret_without_multipath)
 
     def refusals(self):
         self.refused(f"pvesm scan iscsi {A}", f"{A}:3260 shows no target.*{N1}")
@@ -148,6 +149,39 @@ class Tgt(IscsiCase):
     def contract_suite(self):
         self.run_contract("iscsi", {"portal": A, "target": san.TARGET})
 
+    def bound_interfaces(self):
+        """The site's records are not logged in yet, as after a boot."""
+        self.sh(f"""iscsiadm -m node -u; iscsiadm -m node -o delete
+                    for i in left right; do iscsiadm -m iface -I $i -o new; done; iscsiadm -m discovery -t st -p {A} -I left -I right
+                    pvesm add iscsi san --portal {A} --target {san.TARGET}""")
+        self.wait_sessions(A, A)
+        self.assertEqual(sorted(self.sh("cat /sys/class/iscsi_session/*/ifacename").split()), ["left", "right"])
+        self.sh("iscsiadm -m node -I left -u")
+        self.wait_sessions(A, A)
+        self.sh("pvesm remove san; udevadm settle; multipathd shutdown; dmsetup remove_all; iscsiadm -m node -u; iscsiadm -m node -o delete")
+
+    def new_secret_without_multipath(self):
+        """A new session would have a new device, and the guest the old one."""
+        self.use_stock_udev_rules()
+        self.sh(f"""sed -i /replacement_timeout/d /etc/iscsi/iscsid.conf; echo 'blacklist {{\n devnode .*\n}}' > /etc/multipath.conf
+                    {ADD} {CHAP}; pvesm activate {VOLUME}""")
+        self.wait_state("active")
+        self.assertEqual(self.sh("udevadm settle; cat /sys/class/iscsi_session/*/recovery_tmo").split(), ["120", "120"])
+        oracle = Oracle(self.lab, "bare", self.sh(f"pvesm path {VOLUME}"), pause=50)
+        writer = oracle.write(1)
+        self.lab.kill(san.SERVER)
+        self.start_tgt()
+        san.add_account(self.lab, "cluster", "the-next-secret")
+        san.allow(self.lab)
+        self.sh("pvesm set san --password the-next-secret")
+        self.wait_state("degraded", "old secret")
+        self.assertIn("ISCSI_OLD_SECRET", self.on(1, "pvesm doctor --output-format json")[1])
+        san.add_account(self.lab, "cluster", "cluster-secret")
+        self.sh("pvesm set san --password cluster-secret")
+        self.wait_state("active")
+        self.wait_for_writes(oracle)
+        self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
 
 class Lio(IscsiCase):
     """Node 2 is the array."""
@@ -241,6 +275,9 @@ class Cluster(IscsiCase):
         guest = Counter(self.lab, "counter", self.sh(f"pvesm activate {VOLUME} > /dev/null; pvesm path {VOLUME}"), is_paced=True)
         guest.start(1)
         self.refused(f"pvesm activate {VOLUME}", "n1", 2)
+        self.sh("pvesm add multipath twin --content images")
+        self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", 2)
+        self.sh("pvesm remove twin")
         self.refused(f"pvesm deactivate {VOLUME}", "guest")
         self.sh(f"pvesm migrate prepare {VOLUME} --target n2")
         self.sh(f"pvesm activate {VOLUME}", 2)
@@ -255,6 +292,11 @@ class Cluster(IscsiCase):
     def volume_group(self):
         self.sh(f"pvesm lun create-vg {san.wwid(2)} --vgname ibm")
         self.refused(f"pvesm add lvm ibm --vgname ibm --base {VOLUME}", "not on LUN")
+        self.sh("pvesm add lvm ibm --vgname ibm")
+        for change in "remove san", "set san --disable 1", "set san --nodes n1,n2":
+            self.refused(f"pvesm {change}", "storage 'ibm' is on a LUN")
+        self.refused(f"pvesm activate san:0.0.2.scsi-{san.wwid(2)}", "disks of storage 'ibm'", 2)
+        self.sh("pvesm remove ibm")
         # The lab's udev lacks the rule for such links.
         self.sh("ln -s /dev/$(ls /sys/class/scsi_device/*:2/device/block) /dev/disk/by-id/scsi-SLABARRAY_LUN_2\n"
                 "pvesm add lvm ibm --vgname ibm --base san:0.0.2.scsi-SLABARRAY_LUN_2 --nodes n1 --dry-run")
@@ -263,15 +305,25 @@ class Cluster(IscsiCase):
 
     def move_and_drain(self):
         conf, disk = "/etc/pve/nodes/n1/qemu-server/100.conf", VOLUME.replace("san:", "ibm:vm-100-")
-        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: {VOLUME} > {conf}")
+        serial = next(lun["serial"] for lun in self.data("lun list")["luns"] if lun["wwid"] == san.wwid(1))
+        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: san:0.0.1.scsi-SLAB_ARRAY_{serial} > {conf}")
+        self.refused(f"pvesm lun remove {san.wwid(1)}", "virtio0 of guest 100")
+        self.sh(f"echo virtio0: {VOLUME} > {conf}")
         self.sh("pvesm add dir files --path /share/files --content images --nodes n1")
         self.sh(f"pvesm move {VOLUME} files --format raw; pvesm drain files --to ibm; grep {disk} {conf}")
         self.sh(f"pvesm activate {disk}; cmp -n 1M $(pvesm path {disk}) {san.device(1)}; pvesm deactivate {disk}")
         self.refused(f"pvesm move {disk} san", "can't create")
 
     def fencing(self):
+        self.sh(f"pvesm unmark {VOLUME}; pvesm activate {VOLUME}", 3)
         self.refused("pvesm fence n3", "iscsi can't fence")
-        self.sh("pvesm set san --content none; pvesm fence n3")
+        self.sh("pvesm set san --content none")
+        self.refused("pvesm fence n3", "iscsi can't fence")
+        self.sh(f"pvesm deactivate {VOLUME}", 3)
+        conf = "/etc/pve/nodes/n3/qemu-server/300.conf"
+        self.sh(f"mkdir -p {os.path.dirname(conf)}; echo virtio0: {VOLUME} > {conf}")
+        self.refused("pvesm fence n3", "iscsi can't fence")
+        self.sh(f"rm {conf}; pvesm fence n3")
         self.refused(f"dd if=/dev/zero of={san.device(2)} bs=1M seek=511 count=1 oflag=direct", "Invalid exchange", 3)
 
     def separation(self):

@@ -284,6 +284,8 @@ export const labels = catalogue({
     'Ім’я CHAP цілі',
   ],
   'mutual-password': ["The target's secret", 'Geheimnis des Targets', '目标的密钥', 'Секрет цілі'],
+  'dhchap-secret': ["The nodes' secret", 'Geheimnis der Knoten', '节点的密钥', 'Секрет вузлів'],
+  'dhchap-ctrl-secret': ["The target's secret", 'Geheimnis des Targets', '目标的密钥', 'Секрет цілі'],
   'discovery-username': [
     'CHAP name for discovery',
     'CHAP-Name für die Suche',
