@@ -191,6 +191,9 @@ static int parse_node(json_object *node, json_object *ret)
                 r = str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image);
         else if (str_eq(driver, "gluster") && volume && below)
                 r = str_printf(&path, "gluster:%s/%s", volume, below + strspn(below, "/"));
+        else if (str_eq(driver, "iscsi") && !file)
+                r = str_printf(&path, "iscsi://%s/%s/%d", json_get_string(node, "portal") ?: "",
+                               json_get_string(node, "target") ?: "", json_object_get_int(json_get(node, "lun")));
         return r < 0 ? r : add_path(ret, path ?: file);
 }
 

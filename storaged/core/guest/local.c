@@ -242,6 +242,13 @@ static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf
         return process->owner != GUEST_LIBVIRT && process->vmid == 0 && vmid == conf->vmid;
 }
 
+/* QEMU's own iSCSI client names a disk by its LUN number, so only the slot tells which volume that is. */
+static bool is_lun_in_slot(const Need *live, const Need *n)
+{
+        return str_skip(live->path ?: "", "iscsi://") && !live->volid &&
+               str_eq(str_skip(live->slot, "drive-") ?: live->slot, n->slot);
+}
+
 /* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
 static Need *find_live(const Guest *process, const Need *n)
 {
@@ -249,7 +256,7 @@ static Need *find_live(const Guest *process, const Need *n)
                 bool is_like = live->role == NEED_FILE || live->role == n->role || (live->is_drive && n->is_drive);
 
                 if (is_like && !live->is_configured && need_is_current(n) &&
-                    (n->volid ? need_is_on(live, n->volid) : str_eq(live->path, n->path)))
+                    (n->volid ? need_is_on(live, n->volid) || is_lun_in_slot(live, n) : str_eq(live->path, n->path)))
                         return live;
         }
         return NULL;

@@ -129,9 +129,9 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
                 r = paths_of_storage(&c->paths, location, &top);
         for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
-        if (r < 0)
-                return r;
-        return is_tree ? add_qemu_place(places, s) : add_place(places, s, top, NULL, may_hang);
+        if (r >= 0 && !is_tree)
+                r = add_place(places, s, top, NULL, may_hang);
+        return r < 0 ? r : add_qemu_place(places, s);
 }
 
 static int add_storage(const Core *c, Places *places, const StorageConfig *s)

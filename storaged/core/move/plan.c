@@ -259,6 +259,22 @@ static void choose_snapshots(Plan *p)
                 p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
 }
 
+/* Such a target has a device only while storaged has activated it. Proxmox VE opens it by a URL instead. */
+static bool check_lun_target(Plan *p)
+{
+        const Guest *g = &p->use->guest;
+        const Need *disk = &p->use->disk;
+
+        if (g->owner == GUEST_PVE && p->is_running)
+                return refuse(p, OBSTACLE_IN_USE, "stop the guest, or use `qm disk move`",
+                              "storaged can't follow a live move of Proxmox VE to storage '%s'", p->to->id);
+        if (g->owner == GUEST_PVE ? disk->role == NEED_TPM
+                                  : g->owner == GUEST_LIBVIRT && (disk->is_cdrom || disk->is_shareable))
+                return refuse(p, OBSTACLE_FORMAT, "choose a directory or NFS storage",
+                              "guest %s could not open such a disk on storage '%s'", g->id, p->to->id);
+        return true;
+}
+
 static bool check_guest(Plan *p)
 {
         const char *holder = p->source->holder, *id = p->use->guest.id;
@@ -279,6 +295,8 @@ static bool check_guest(Plan *p)
         if (!p->is_running && source_is_image(p->source) && disk->format && !str_eq(disk->format, p->old_format))
                 return refuse(p, OBSTACLE_FORMAT, "use `pvesm copy`, and change the guest by hand",
                               "guest %s uses it as %s, but it is listed as %s", id, disk->format, p->old_format);
+        if (storage_has_sessions(p->to) && !check_lun_target(p))
+                return false;
         if (!p->is_running)
                 return true;
         if (problem)
@@ -350,6 +368,8 @@ static bool is_preallocated(const Plan *p)
 {
         const char *mode = storage_config_get(p->to, "preallocation");
 
+        if (type_find_property(p->to->type, "sparse")) /* without it, a disk reserves its whole size */
+                return !str_eq(storage_config_get(p->to, "sparse"), "1") && str_eq(p->format, "raw") && !p->is_linked;
         return (str_eq(mode, "full") || str_eq(mode, "falloc")) && !p->stream && !p->is_linked;
 }
 

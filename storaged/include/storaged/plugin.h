@@ -430,8 +430,8 @@ struct storaged_traits {
          */
         uint32_t cluster_id_length;
         /*
-         * With STORAGED_TRAIT_CONTENT_DIRS: a second `location`, by which QEMU can open the same disks with its own
-         * client, although `path` never returns it: "gluster:{volume}".
+         * A second `location`, by which QEMU can open the same disks with its own client, although `path` never returns
+         * it: "gluster:{volume}". That leaves no descriptor, so the core asks every guest for its drives.
          */
         const char *qemu_location;
         /* append only */

@@ -17,6 +17,7 @@
 #define THIN "'row':{'format':'qcow2','size':1099511627776,'used':8589934592,'space':{'used':10485760}}"
 #define CAN_BE_THIN \
         ",{'name':'thin','type':'boolean'},{'name':'thin-step','type':'string'}],'traits':{'flags':['chain-only']}"
+#define ON_A_SERVER ",{'name':'sparse','type':'standard'}],'actions':[{'name':'initiator','params':[]}]"
 #define MARK(members) ",'mark':{'volume':'v','from':'v','node':'n2','id':'1'," members "}"
 #define RUNS(owner, disk) "'use':{'id':'100','type':'qemu','running':true,'owner':'" owner "','disk':{" disk "}}"
 
@@ -46,7 +47,10 @@ static void add_type(const char *name, const char *naming, const char *features)
                                     "'default-contents':['images'],'formats':['raw','qcow2'],'default-format':'raw',"
                                     "'operations':['alloc','rename','clone'],'features':[%s],"
                                     "'properties':[{'name':'snapshot-as-volume-chain','type':'standard'}%s}",
-                                    name, naming, features, str_eq(naming, "lvm") ? CAN_BE_THIN : "]");
+                                    name, naming, features,
+                                    str_eq(naming, "lvm")   ? CAN_BE_THIN
+                                    : str_eq(naming, "zfs") ? ON_A_SERVER
+                                                            : "]");
 
         assert_int_equal(schema_add_plugin(play->core.schema, "/played.so", type, NULL), 0);
 }
@@ -60,7 +64,9 @@ static int setup(void **state)
                  "size']}");
         add_type("group", "lvm",
                  "{'format':'raw','snap':[],'current':[]},{'format':'qcow2','snap':[],'current':['snapshot']}");
+        add_type("luns", "zfs", "{'format':'raw','snap':[],'current':['sparseinit']}");
         play_storages(&play->core,
+                      "luns: server\n\nluns: sparse\n\tsparse 1\n\n"
                       "files: from\n\nfiles: files\n\nfiles: isos\n\tcontent iso\n\nfiles: off\n\tdisable\n\n"
                       "group: thick\n\ngroup: chains\n\tsnapshot-as-volume-chain 1\n\n"
                       "group: thin\n\tthin 1\n\tthin-step 16\n");
@@ -145,6 +151,11 @@ static void each_obstacle_has_its_code_and_a_remedy(void **state)
                 { "files", RAW "," RUNS("pve", "'key':'tpmstate0'"), "in-use" },
                 { "files", RAW "," RUNS("pve", "'key':'scsi0','size':131072"), "in-use" },
                 { "files", RAW "," RUNS("pve", "'key':'efidisk0','size':131072"), "" },
+                { "server", RAW "," RUNS("libvirt", ""), "" },
+                { "server", RAW "," RUNS("pve", ""), "in-use" },
+                { "server", RAW ",'use':{'id':'100','owner':'pve','disk':{'key':'scsi0'}}", "" },
+                { "server", RAW ",'use':{'id':'100','owner':'pve','disk':{'key':'tpmstate0'}}", "format" },
+                { "server", RAW ",'use':{'id':'a','owner':'libvirt','disk':{'shareable':true}}", "format" },
         };
 
         (void) state;
@@ -199,6 +210,8 @@ static void thick_targets_need_the_whole_size_of_each_snapshot(void **state)
 {
         (void) state;
         assert_int_equal(json_get_int(plan("files", RAW), "needed", 0), 10 * MIB);
+        assert_int_equal(json_get_int(plan("sparse", RAW), "needed", 0), 10 * MIB);
+        assert_int_equal(json_get_int(plan("server", RAW), "needed", 0), 100 * MIB);
         assert_int_equal(json_get_int(plan("chains", QCOW2 ",'snapshots':['s1','s2']"), "needed", 0), 300 * MIB);
         avail_mib = 100;
         assert_string_equal(text(plan("thick", RAW), "code"), "");

@@ -34,6 +34,7 @@ static void file_names_lead_to_the_data(void **state)
                 { "gluster://[::1]:24007/v/images/1/a.raw", "gluster:v/images/1/a.raw" },
                 { "gluster+unix:///v/a.raw?socket=/s", "gluster:v/a.raw" },
                 { "json:{\"file\":{\"driver\":\"gluster\",\"volume\":\"v\",\"path\":\"/a\"}}", "gluster:v/a" },
+                { "json:{\"driver\":\"iscsi\",\"portal\":\"p\",\"target\":\"t\",\"lun\":\"3\"}", "iscsi://p/t/3" },
                 { "json:{\"file\":{\"driver\":\"rbd\",\"pool\":\"p\",\"namespace\":\"\",\"image\":\"i\"}}", "rbd:p/i" },
                 { "json:{\"backing\":{\"filename\":\"/base\"},\"file\":{\"filename\":\"/top\"}}", "/top" },
         };
