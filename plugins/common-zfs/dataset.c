@@ -201,19 +201,3 @@ void pool_parse_status(const char *text, PoolHealth *ret)
                         ret->has_lost_data = true;
         }
 }
-
-uint64_t pool_parse_stamp(const char *text)
-{
-        uint64_t stamp = 0, birth, written;
-        char line[256], state = 0;
-
-        while (take_line(&text, line, sizeof(line))) {
-                if (sscanf(line, "%*u %" SCNu64 " %c %*u %*u %" SCNu64, &birth, &state, &written) != 3 || state == 'O')
-                        continue;
-                if (state != 'C') /* it is being written */
-                        return 0;
-                if (written > 0 || stamp == 0)
-                        stamp = birth;
-        }
-        return state == 'O' ? stamp : 0; /* without an open group, the history is switched off */
-}

@@ -61,5 +61,3 @@ void dataset_get_base(const Dataset *d, char ret[static ZFS_NAME_MAX]);
 
 /* The output of `zpool status -p`. */
 void pool_parse_status(const char *text, PoolHealth *ret);
-/* From the kernel's table of transaction groups: a number that changes with each write to the pool; 0: unknown. */
-uint64_t pool_parse_stamp(const char *text);

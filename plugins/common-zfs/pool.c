@@ -83,12 +83,18 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
         return r;
 }
 
+/*
+ * `zfs list` opens every dataset. ZFS posts an event for each change that a list shows, except for a disk's new size,
+ * which its device has. Without any event, they may have been cleared.
+ */
 int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
 {
+        static const char script[] =
+                "e=$(zpool events -H) && [ -n \"$e\" ] && echo \"$e\" | cat - /proc/partitions | sha1sum";
         AUTO(freep) char *text = NULL;
         Zfs *z = self;
-        int r = z->access->read_file(z, ZFS_WORD(ZFS_KSTAT "%s/txgs", z->pool), &text, err);
 
-        *ret = r == 0 && text ? pool_parse_stamp(text) : 0;
+        if (z->access->run(z, ZFS_ARGS("sh", "-c", script), &text, err) < 0 || sscanf(text, "%16" SCNx64, ret) != 1)
+                *ret = 0;
         return 0;
 }

@@ -17,7 +17,8 @@ static void make_volname(const Dataset *d, const char *name, ZFS_RET)
         (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s%s%.255s", base, base[0] ? "/" : "", name);
 }
 
-static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, storaged_volume_fn fn, void *userdata)
+static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, bool with_used, storaged_volume_fn fn,
+                    void *userdata)
 {
         char volname[STORAGED_VOLNAME_MAX];
         struct storaged_volume row = { .size = sizeof(row),
@@ -30,6 +31,8 @@ static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, storaged_v
                                        .ctime = (int64_t) d->ctime,
                                        .vmid = vol->vmid };
 
+        if (!with_used) /* a list is reused while guests write */
+                row.used_bytes = STORAGED_SIZE_UNKNOWN;
         make_volname(d, d->name, volname);
         return fn(userdata, &row);
 }
@@ -57,7 +60,7 @@ int zfs_list(void *self, const struct storaged_list_filter *filter, storaged_vol
                         continue;
                 content = get_content(&vol, filter);
                 if ((filter->contents & content) && (filter->vmid == 0 || filter->vmid == vol.vmid))
-                        r = give_row(d, &vol, content, fn, userdata);
+                        r = give_row(d, &vol, content, false, fn, userdata);
         }
         return r;
 }
@@ -67,7 +70,7 @@ int zfs_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, ST
         AUTO(datasets_deinit) Datasets family = { 0 };
 
         return zfs_find(self, vol, NULL, &family, err)
-                       ?: give_row(family.items, vol, get_content(vol, NULL), fn, userdata);
+                       ?: give_row(family.items, vol, get_content(vol, NULL), true, fn, userdata);
 }
 
 int zfs_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)

@@ -15,7 +15,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 abort();
         (void) zfs_name_get_owner(all.text, "n1");
         (void) zfs_parse_block_size(all.text);
-        (void) pool_parse_stamp(all.text);
         pool_parse_status(all.text, &health);
         (void) datasets_parse(&all, "tank");
         (void) family_check_free(&all, &err);

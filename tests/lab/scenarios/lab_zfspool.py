@@ -8,6 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from browser import needs_browser, run_scenario
 from harness import main, wait_until
 from labcase import LabCase
+from labguest import Guest
 from labkit import cluster, web
 from laboracle import Oracle, finds
 from labzfs import DISK, FAULTS, SLOW, ZfsStory
@@ -36,7 +37,8 @@ class Pool(ZfsStory, LabCase):
 
     def test_story(self):
         self.steps(self.existing_pool, self.snapshots, self.nothing_needed_is_destroyed, self.template_and_clone, self.streams, self.container,
-                   self.container_moves, self.snapshots_move, self.guest_moves, self.interrupted_import, self.failing_devices)
+                   self.container_moves, self.snapshots_move, self.guest_moves, self.interrupted_import, self.failing_devices, self.power_cut,
+                   self.guests_group_stays_inactive, self.long_list)
 
     def existing_pool(self):
         self.sh("""for d in data other data/notes data/subvol-7000-disk-0; do zfs create tank/$d; done
@@ -133,6 +135,33 @@ class Pool(ZfsStory, LabCase):
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
         self.sh(f"pvesm free {DISK}")
+
+    def power_cut(self):
+        self.sh("pvesm alloc tank 100 '' 4M; mkdir -p /share/kept.1/etc/pve; cp /etc/pve/storage.cfg /share/kept.1/etc/pve")
+        self.sh("zfs set sync=always tank/data/vm-100-disk-0")  # the oracle never flushes
+        oracle, _ = self.start_writer("power")
+        self.wait_for_writes(oracle)
+        self.fault("power-cut", 1)
+        self.fault("boot", 1)
+        self.wait_state("inactive", "not imported")
+        self.sh(f"{LEGS}; zpool import -d /dev/mapper tank")
+        self.wait_state("active")
+        self.sh(f"pvesm activate {DISK}")
+        self.assertEqual(finds(oracle.verify(1)), {})
+        self.sh(f"pvesm free {DISK}")
+
+
+class Cluster(ZfsStory, LabCase):
+    KIND, SERVER = "zs", 1
+    UP = ("--nodes", "3", "--cluster", *Pool.UP[2:])
+
+    def test_a_node_is_separated_onto_its_pool(self):
+        self.sh(f"{LEGS}; zpool create -O compression=on tank /dev/mapper/vdb")
+        self.sh("pvesm add nfs files --server 10.77.1.253 --export /vm2 --content images")
+        guest = Guest(self, 1, 101, "files", is_file=True, iops=2)
+        self.sh("pvesm separate prepare n1 --storage solo --type zfspool --pool tank; pvesm separate move n1; pvesm separate detach n1", 2)
+        self.assertEqual(guest.volume(), "solo:vm-101-disk-0")
+        self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
 
 
 if __name__ == "__main__":

@@ -76,14 +76,6 @@ static void sizes(void **state)
         assert_int_equal(zfs_round_size(5 * MIB, 4 * MIB), 8 * MIB);
 }
 
-static void stamp_follows_writes(void **state)
-{
-        (void) state;
-        assert_int_equal(pool_parse_stamp("1 10 C 0 0 0\n2 20 C 0 0 512\n3 30 C 0 0 0\n4 40 O 0 0 0\n"), 20);
-        assert_int_equal(pool_parse_stamp("2 20 C 0 0 512\n3 30 S 0 0 0\n4 40 O 0 0 0\n"), 0);
-        assert_int_equal(pool_parse_stamp("2 20 C 0 0 512\n"), 0);
-}
-
 static void health_names_the_device(void **state)
 {
         PoolHealth h;
@@ -134,7 +126,6 @@ int main(void)
                 cmocka_unit_test(only_a_template_is_a_base),
                 cmocka_unit_test(temporary_of_another_node),
                 cmocka_unit_test(sizes),
-                cmocka_unit_test(stamp_follows_writes),
                 cmocka_unit_test(health_names_the_device),
                 cmocka_unit_test(luns_are_known_by_device_and_group),
                 cmocka_unit_test(words_are_quoted),
