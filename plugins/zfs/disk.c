@@ -26,9 +26,8 @@ static int activate(Server *s, const char *name, Disk *ret, STORAGED_ERR)
 
 static int deactivate(const Server *s, const char *name, STORAGED_ERR)
 {
-        char link[PATH_MAX] = "";
-        const char *dash = readlink(LINK_OF(s, name), link, sizeof(link) - 1) > 0 ? strrchr(link, '-') : NULL;
-        int r = dash ? paths_remove(s->target, dash + 1, err) : 0;
+        ZfsWord wwid = paths_get_linked_wwid(LINK_OF(s, name));
+        int r = wwid.text[0] ? paths_remove(s->target, wwid.text, err) : 0;
 
         if (r == 0)
                 (void) unlink(LINK_OF(s, name)); /* it leads nowhere now */

@@ -12,6 +12,7 @@
 #include "common-san/luns.h"
 #include "common/sysfs.h"
 #include "common/work.h"
+#include "zfs/node.h"
 
 #define KERNEL_MS 20000
 #define LINK_USEC (40 * USEC_PER_SEC)
@@ -43,26 +44,23 @@ static unsigned get_lun(const Disk *d)
         return sscanf(d->volname, "%*u.%*u.%u", &lun) == 1 ? lun : UINT_MAX;
 }
 
-static bool has_map(const Disk *d)
-{
-        return !str_eq(d->block, d->path);
-}
+#define MAP_OF(wwid) ZFS_WORD("/dev/disk/by-id/dm-uuid-mpath-%s", wwid)
 
 static const Disk *find_disk(const Disks *disks, const char *wwid)
 {
         const Disk *found = NULL;
 
         VEC_EACH (d, disks)
-                if (str_eq(get_wwid(d), wwid) && (!found || has_map(d)))
+                if (str_eq(get_wwid(d), wwid) && (!found || disk_has_map(d)))
                         found = d;
         return found;
 }
 
-static ZfsWord get_map_name(const Target *t, const Disk *d)
+static ZfsWord get_map_name(const Target *t, const char *block)
 {
         ZfsWord name;
 
-        (void) sysfs_text(t->sys, ZFS_WORD("block/%s/dm/name", d->block), name.text, sizeof(name.text));
+        (void) sysfs_text(t->sys, ZFS_WORD("block/%s/dm/name", block), name.text, sizeof(name.text));
         return name;
 }
 
@@ -89,6 +87,14 @@ static int read_lun(const Target *t, const char *wwid, Disks *ret, STORAGED_ERR)
         return r;
 }
 
+ZfsWord paths_get_linked_wwid(const char *path)
+{
+        char link[PATH_MAX] = "";
+        const char *dash = readlink(path, link, sizeof(link) - 1) > 0 ? strrchr(link, '-') : NULL;
+
+        return zfs_word("%s", dash ? dash + 1 : "");
+}
+
 /* --- removing */
 
 static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
@@ -98,21 +104,27 @@ static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
         int r = read_lun(t, wwid, &disks, err);
         const Disk *best = find_disk(&disks, wwid);
         bool is_used = false;
+        char map[PATH_MAX];
 
-        if (r < 0 || !best)
+        if (r < 0 || (!best && !realpath(MAP_OF(wwid), map))) /* a map can outlive its paths */
                 return r;
         r = open_files_read(&files, err);
         if (r < 0)
                 return r;
         VEC_EACH (d, &disks)
                 is_used = is_used || luns_is_used(t, d, &files);
-        if (is_used ||
-            (has_map(best) && zfs_exec(ZFS_ARGS("multipath", "-f", get_map_name(t, best).text), NULL, NULL) < 0))
-                return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it", best->link);
+        if (!is_used && (!best || disk_has_map(best)))
+                is_used =
+                        zfs_exec(ZFS_ARGS("multipath", "-f", get_map_name(t, best ? best->block : basename(map)).text),
+                                 NULL, NULL) < 0;
+        if (is_used)
+                return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it",
+                                 best ? best->link : map);
         VEC_EACH (d, &disks)
                 if (tell_device(d, "delete", err) < 0)
                         r = -EIO;
         TRY("multipath", "-w", wwid);
+        node_unmark_lun(wwid);
         return r;
 }
 
@@ -166,8 +178,8 @@ static int refresh(const Target *t, unsigned lun, const char *wwid, STORAGED_ERR
                         (void) tell_device(d, "rescan", NULL); /* the path may be down */
                 else if (r == 0 && get_lun(d) == lun)
                         r = remove_lun(t, get_wwid(d), err);
-        if (known && has_map(known))
-                TRY("multipathd", "resize", "map", get_map_name(t, known).text);
+        if (known && disk_has_map(known))
+                TRY("multipathd", "resize", "map", get_map_name(t, known->block).text);
         else
                 TRY("multipath", "-a", wwid);
         return r;
@@ -185,7 +197,7 @@ static int wait_for_device(const Target *t, unsigned lun, const char *wwid, Disk
 
                 if (r < 0)
                         return r;
-                if (d && !has_map(d) && !has_offered) { /* so that no map is on its way afterwards */
+                if (d && !disk_has_map(d) && !has_offered) { /* so that no map is on its way afterwards */
                         TRY("udevadm", "settle", "--timeout=10");
                         TRY("multipathd", "add", "path", d->path);
                         has_offered = true;
@@ -206,6 +218,7 @@ int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_
         AUTO(closep) int lock = lock_paths(t, err);
         int r = lock < 0 ? lock : refresh(t, lun, wwid, err) ?: target_list_sessions(t, &sessions, err);
 
+        r = r ?: node_mark_lun(wwid, err);
         if (r < 0)
                 return r;
         VEC_EACH (s, &sessions)
@@ -231,10 +244,52 @@ static int complete_sessions(const Target *t, const Table *table, STORAGED_ERR)
 
                 r = r ?: luns_read_disks(t, &(Sessions) { s, 1 }, &own, err);
                 VEC_EACH (b, table)
-                        if (r == 0 && b->lun >= 0 && find_disk(&all, b->wwid) && !find_disk(&own, b->wwid))
+                        if (r == 0 && b->lun >= 0 && (find_disk(&all, b->wwid) || access(MAP_OF(b->wwid), F_OK) == 0) &&
+                            !find_disk(&own, b->wwid))
                                 scan(s, (unsigned) b->lun);
         }
         return r;
+}
+
+static void set_state(const Target *t, const Disk *d, const char *from, const char *to)
+{
+        char state[32];
+
+        if (sysfs_text(t->sys, ZFS_WORD("block/%s/device/state", d->path), state, sizeof(state)) > 0 &&
+            str_eq(state, from))
+                (void) work_write(ZFS_WORD("/sys/block/%s/device/state", d->path), ZFS_WORD("%s\n", to), KERNEL_MS,
+                                  NULL);
+}
+
+/*
+ * Once its LUN is gone, a path must not be used: its number may soon lead to another guest's disk. A guest without
+ * multipath has this very device open, and gets it back with the LUN.
+ */
+static void tend_path(const Target *t, const Disk *d, const Table *table)
+{
+        if (table_has_wwid(table, get_wwid(d))) {
+                VEC_EACH (b, table)
+                        if (!disk_has_map(d) && str_eq(b->wwid, get_wwid(d)) && b->lun == (int) get_lun(d))
+                                set_state(t, d, "offline", "running");
+        } else if (remove_lun(t, get_wwid(d), NULL) < 0) {
+                if (disk_has_map(d))
+                        (void) tell_device(d, "delete", NULL);
+                else
+                        set_state(t, d, "running", "offline");
+        }
+}
+
+static int check_links(const Server *s, const glob_t *links, const Table *table, STORAGED_ERR)
+{
+        for (size_t i = 0; i < links->gl_pathc; i++) {
+                ZfsWord wwid = paths_get_linked_wwid(links->gl_pathv[i]);
+
+                if (wwid.text[0] && !table_has_wwid(table, wwid.text))
+                        return error_set(
+                                err, -EBUSY, "the server no longer has LUN %s, but this node still uses it",
+                                ZFS_WORD("%s (%s:%s)", wwid.text, s->zfs.storage, basename(links->gl_pathv[i])));
+        }
+        return 0;
 }
 
 /* The disks are read before the table, so that one which is new is not taken for one which is gone. */
@@ -243,17 +298,17 @@ int paths_tend(Server *s, STORAGED_ERR)
         AUTO(disks_deinit) Disks disks = { 0 };
         AUTO(table_deinit) Table table = { 0 };
         AUTO(closep) int lock = -EBADF;
+        AUTO(globfree) glob_t links = { 0 };
         int r = paths_read(s->target, &disks, err);
 
-        if (r < 0 || disks.n == 0)
+        (void) glob(ZFS_WORD("%s/*", s->target->link_dir), 0, NULL, &links);
+        if (r < 0 || (disks.n == 0 && links.gl_pathc == 0))
                 return r;
         lock = server_read_table(s, &table, err) ?: lock_paths(s->target, err);
         if (lock < 0)
                 return lock;
         VEC_EACH (d, &disks)
-                if (get_wwid(d)[0] && !table_has_wwid(&table, get_wwid(d)) &&
-                    remove_lun(s->target, get_wwid(d), NULL) < 0)
-                        r = error_set(err, -EBUSY, "the server no longer has LUN %s, but this node still uses it",
-                                      get_wwid(d));
-        return complete_sessions(s->target, &table, err) ?: r;
+                if (get_wwid(d)[0])
+                        tend_path(s->target, d, &table);
+        return complete_sessions(s->target, &table, err) ?: check_links(s, &links, &table, err);
 }

@@ -11,3 +11,5 @@ int paths_remove(const Target *t, const char *wwid, STORAGED_ERR);
 void paths_release(const Target *t, const char *wwid, const char *link);
 /* Removes the paths to LUNs that the server no longer has, and adds those of new sessions. */
 int paths_tend(Server *s, STORAGED_ERR);
+/* Of the LUN that a volume's link leads to; "" if there is no such link. */
+ZfsWord paths_get_linked_wwid(const char *path);

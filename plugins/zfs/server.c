@@ -13,8 +13,17 @@
         server_run(&(s)->zfs, ZFS_ARGS("sh", "-c", (script), "sh", __VA_ARGS__), ret, err)
 #define KNOWN_HOSTS_MAX 65536
 
+/* Prints a device that the saved configuration exports, but the kernel does not, and exits. Saving would drop it. */
+#define UNRESTORED "unrestored "
+#define CHECK_RESTORED                                                                          \
+        "f=/etc/rtslib-fb-target/saveconfig.json; [ -e $f ] || f=/etc/target/saveconfig.json; " \
+        "for d in $(cat /sys/kernel/config/target/core/*/*/udev_path $f 2> /dev/null | "        \
+        "awk -F'\"' 'NF == 1 { has[$0] } $2 == \"dev\" && !($4 in has) { print $4 }'); do "     \
+        "printf %s \"" UNRESTORED "$d\"; exit; done; "
 /* Its output is collected, so that it runs to its end if the connection is lost. */
-#define TARGETCLI "said=$(printf '%s\\n' \"$@\" '/ saveconfig' exit | targetcli 2>&1); printf %s \"$said\""
+#define TARGETCLI                                                  \
+        "exec 9> /run/storaged-lio.lock; flock 9; " CHECK_RESTORED \
+        "said=$(printf '%s\\n' \"$@\" '/ saveconfig' exit | targetcli 2>&1); printf %s \"$said\""
 /* An old link may still lead to another volume. */
 #define WAIT_FOR_DEVICE                                                                                    \
         "n=0; until [ -b \"$1\" ] && [ \"$(/lib/udev/zvol_id \"$(readlink -f \"$1\")\")\" = \"$2\" ]; do " \
@@ -101,6 +110,11 @@ int server_read_table(Server *s, Table *ret, STORAGED_ERR)
 /* Without its greeting, and on one line. */
 static int fail_change(const Server *s, const char *full, char *said, STORAGED_ERR)
 {
+        if (str_skip(said, UNRESTORED))
+                return error_set(err, -EBUSY,
+                                 "server %s has not restored the saved LUN of %.300s: run `targetctl restore` there, "
+                                 "or `targetcli saveconfig` if it is gone for good",
+                                 s->portal.host, said + strlen(UNRESTORED));
         for (char *c = said; *c; c++)
                 if ((unsigned char) *c < ' ')
                         *c = ' ';
@@ -123,7 +137,7 @@ static int refuse_claimed(const Server *s, const char *full, STORAGED_ERR)
 static int create_lun(Server *s, const Table *t, const Backstore *old, const char *full, char **ret_said, STORAGED_ERR)
 {
         ZfsWord name = zfs_word("%s", old ? old->name : full), device = zfs_word("%s/%s", s->base, full);
-        int lun = table_pick_lun(t, (unsigned) time(NULL));
+        int lun = table_pick_lun(t, (unsigned) time(NULL) + target_hash(s->target, full));
 
         for (char *slash; (slash = strchr(name.text, '/'));)
                 *slash = '-';

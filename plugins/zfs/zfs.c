@@ -13,6 +13,7 @@
 #include "common-zfs/operations.h"
 #include "common/text.h"
 #include "zfs/disk.h"
+#include "zfs/node.h"
 #include "zfs/paths.h"
 
 #define POLL_USEC (10 * USEC_PER_SEC)
@@ -130,12 +131,15 @@ static int activate_storage(void *self, STORAGED_ERR)
         Server *s = self;
         int r = server_read_table(s, &table, err) ?: note_space(s, &(struct storaged_status) { 0 }, err);
 
-        return r ?: reconcile_activate(s->target, err) ?: zfs_sweep(self, err);
+        if (r == -EHOSTUNREACH && access(s->target->link_dir, F_OK) == 0) /* its guests must be able to stop */
+                return reconcile_activate(s->target, err);
+        r = r ?: reconcile_activate(s->target, err) ?: node_configure_multipath(self, true, err);
+        return r ?: zfs_sweep(self, err);
 }
 
 static int deactivate_storage(void *self, STORAGED_ERR)
 {
-        return reconcile_deactivate(((Server *) self)->target, err);
+        return reconcile_deactivate(((Server *) self)->target, err) ?: node_configure_multipath(self, false, err);
 }
 
 /* Who can log in to the target reaches all its disks. */
@@ -199,6 +203,7 @@ static const struct storaged_traits traits = {
         .size = sizeof(traits),
         .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE, /* unless it compresses */
         .location = "/dev/storaged/iscsi/{storage}",
+        .qemu_location = "iscsi:{target}",
         .source = "pool portal",
         .revoke_remedy = "remove that node's initiator name from the target, and replace the SSH key on the server",
         .health_remedy = "check the network, and SSH and `zpool status` on the server",

@@ -6,11 +6,13 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from browser import needs_browser, run_scenario
 from harness import main, wait_until
 from labcase import LabCase
-from labkit import node
+from labguest import Guest
+from labkit import node, web
 from laboracle import Oracle, finds
-from labzfs import DISK, SLOW, ZfsStory
+from labzfs import DISK, FAULTS, SLOW, ZfsStory
 
 TARGET, KEYS = "iqn.2026-01.lab.test:zfs", "/etc/pve/priv/zfs"
 GROUP, DEVICE = f"/iscsi/{TARGET}/tpg1", "/dev/storaged/iscsi/tank/vm-100-disk-0"
@@ -22,6 +24,8 @@ LAB = ("--luns", "0", "--lock", "none", "--storaged", "--zfs", "server")
 
 
 class ServerStory(ZfsStory):
+    TYPE = "zfs"
+
     @property
     def config(self):
         return {"portal": f"10.77.2.{self.SERVER}", "target": TARGET, "pool": "tank/data", "iscsiprovider": "LIO", "lio_tpg": "tpg1",
@@ -61,15 +65,30 @@ class ServerStory(ZfsStory):
         self.assertEqual((self.saved_luns(), self.devices()), ([], (0, 0)))
 
 
+class Contract(ServerStory, LabCase):
+    KIND, SERVER, UP = "zk", 2, ("--nodes", "1", *LAB)
+
+    def test_contract(self):
+        self.run_contract("zfs", self.config, faults=FAULTS, is_lasting=True)
+
+
 class Alone(ServerStory, LabCase):
     KIND, SERVER, UP = "za", 2, ("--nodes", "1", *LAB)
 
+    @needs_browser
+    def test_form(self):
+        password = os.urandom(8).hex()
+        self.sh(f"pvesm user add admin@pve --role Administrator --password {password}")
+        run_scenario("lab-zfs", web.forward(self.lab, 1), "admin@pve", password, {"facts": lambda: self.config})
+        self.remove("zfs")
+
     def test_story(self):
         self.steps(self.wrong_settings, self.existing_lun, self.snapshots, self.nothing_needed_is_destroyed, self.template_and_clone,
-                   self.outages, self.remove)
+                   self.add_local_storage, self.snapshots_move, self.guest_of_proxmox, self.outages, self.guests_group_stays_inactive,
+                   self.without_multipath, self.long_list, self.remove)
 
-    def remove(self):
-        self.sh("pvesm remove tank")
+    def remove(self, storage="tank"):
+        self.sh(f"pvesm remove {storage}")
         wait_until(lambda: not self.sh("ls /sys/class/iscsi_session"), "no session", SLOW, 1)
 
     def wrong_settings(self):
@@ -98,6 +117,24 @@ class Alone(ServerStory, LabCase):
         self.sh(f"pvesm free {DISK}")
         self.check_empty()
 
+    def long_list(self):
+        stem = f"{KEYS}/{self.config['portal']}"
+        super().long_list(f"ssh -i {stem}_id_rsa -oUserKnownHostsFile={stem}_known_hosts {self.config['portal']}")
+
+    def guest_of_proxmox(self):
+        """Its QEMU logs in by itself, so the node has neither a device nor a lease."""
+        self.sh("pvesm alloc tank 100 '' 4M")
+        lun = json.loads(self.server(f"cat {SAVED}"))["targets"][0]["tpgs"][0]["luns"][0]["index"]
+        conf = "/etc/pve/nodes/n1/qemu-server/100.conf"
+        self.sh(f"""mkdir -p {os.path.dirname(conf)} /run/qemu-server; echo virtio0: {DISK} > {conf}
+            qemu-system-x86_64 -S -m 16 -nodefaults -display none -daemonize -pidfile /run/qemu-server/100.pid \\
+                -qmp unix:/run/qemu-server/100.qmp,server=on,wait=off -iscsi initiator-name=iqn.2026-01.lab.test:n1 \\
+                -drive file=iscsi://{self.config['portal']}/{TARGET}/{lun},if=none,id=drive-virtio0,format=raw \\
+                -device virtio-blk,drive=drive-virtio0,id=virtio0""")
+        for verb in "free", "template":
+            self.refused(f"pvesm {verb} {DISK}", "in use by guest 100")
+        self.sh(f"cp /run/qemu-server/100.pid /run/pid; pkill -F /run/pid; pidwait -F /run/pid || true; rm {conf}; pvesm free {DISK}")
+
     def outages(self):
         self.sh(f"pvesm alloc tank 100 '' 4M; pvesm activate {DISK}")
         self.assertEqual((self.saved_luns(), self.devices()), (["/backstores/block/tank-data-vm-100-disk-0"], (2, 1)))
@@ -120,10 +157,61 @@ class Alone(ServerStory, LabCase):
         self.server(f"{SERVICES}; zpool import -d /dev/mapper tank; zvol_wait; targetctl restore /share/saved.json")
         self.wait_state("active")
         self.wait_for_writes(oracle)
-        verdict = dict(writer.end(), errors=0)  # multipath's own settings for LIO stop queueing after 12 checks
-        self.assertEqual((finds(verdict), finds(oracle.verify(1))), ({}, {}))
+        self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+        self.lun_is_not_restored()
         self.sh(f"pvesm deactivate {DISK}; pvesm free {DISK}")
         self.check_empty()
+
+    def lun_is_not_restored(self, left=(0, 1)):
+        """As after a boot at which LIO started before the pool was imported. A guest still has the old paths."""
+        before, read = self.devices(), f"dd if={DEVICE} of=/dev/null count=1 iflag=direct"
+        self.server(f"cp {SAVED} /share/saved.json")
+        holder = self.must(1, f"exec 3< {DEVICE}; setsid sleep infinity > /dev/null 2>&1 & echo $!")
+        self.targetcli("/backstores/block delete tank-data-vm-100-disk-0")
+        self.server(f"cp /share/saved.json {SAVED}")
+        self.refused("pvesm alloc tank 101 '' 4M", "not restored.*vm-100-disk-0")
+        self.wait_state("degraded", DISK)
+        self.assertEqual(self.devices(), left)
+        self.assertNotIn("running", self.on(1, "cat /sys/block/sd*/device/state")[1])
+        self.server("targetctl restore")
+        wait_until(lambda: self.devices() == before and self.on(1, read)[0] == 0, "its paths return", SLOW, 1)
+        self.sh(f"kill {holder}")
+
+    def without_multipath(self):
+        self.sh(f"multipathd shutdown; echo 'blacklist {{\n devnode .*\n}}' > /etc/multipath.conf; pvesm alloc tank 100 '' 4M; pvesm activate {DISK}")
+        self.lun_is_not_restored(left=(2, 0))
+        self.sh(f"pvesm deactivate {DISK}; pvesm free {DISK}")
+
+
+class Cluster(ServerStory, LabCase):
+    KIND, SERVER, UP = "zc", 4, ("--nodes", "3", "--cluster", *LAB)
+
+    def test_story(self):
+        self.sh(self.add())
+        self.steps(self.migration, self.no_stale_path, self.not_fenced, self.add_local_storage, self.guest_moves, self.separation)
+
+    def migration(self):
+        self.wait_state("active", n=2)
+        self.sh("pvesm alloc tank 100 '' 4M")
+        self.check_migration(DISK, DEVICE)
+        self.sh(f"pvesm free {DISK}", 2)
+        self.assertEqual([self.devices(n) for n in (1, 2, 3)], [(0, 0)] * 3)
+
+    def no_stale_path(self):
+        self.sh("pvesm alloc tank 100 '' 4M; for s in /sys/class/scsi_host/*/scan; do echo - - - > $s; done", 2)
+        wait_until(lambda: self.devices(2)[0] == 2, "the paths that the scan has found", SLOW, 1)
+        self.sh(f"pvesm free {DISK}")
+        wait_until(lambda: self.devices(2) == (0, 0), "no path", SLOW, 1)
+
+    def separation(self):
+        guest = Guest(self, 3, 103, "tank", iops=2)
+        self.sh("modprobe loop; truncate -s 200M /share/solo.img; mkfs.ext4 -q /share/solo.img; mkdir /solo; mount -o loop /share/solo.img /solo", 3)
+        self.sh("pvesm separate prepare n3 --storage solo --type dir --path /solo; pvesm separate move n3; pvesm separate detach n3")
+        self.assertRegex(guest.volume(), "^solo:")
+        guest.stop_and_check()
+        self.refused("pvesm separate verify n3", "initiator name")
+        self.targetcli(f"{GROUP}/acls delete iqn.2026-01.lab.test:n3")
+        self.sh("pvesm separate verify n3")
 
 
 if __name__ == "__main__":
