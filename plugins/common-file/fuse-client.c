@@ -25,7 +25,7 @@ static int add_scope(StrList *argv, const FuseClient *c)
                                       "--scope",
                                       unit,
                                       "--property=Before=storaged.service",
-                                      "--property=After=network.target",
+                                      "--property=After=network.target glusterd.service",
                                       NULL };
 
         if (access("/run/systemd/system", F_OK) < 0)
