@@ -516,6 +516,7 @@ sub drop_overlay_file {
     my $is_done = sub { return $inode && inode_of($path) && inode_of($path) != $inode };
 
     return 1 if $is_done->();
+    return 0 if $scfg->{type} eq 'cifs'; # the rename would fail, and delete an overlay that is open
     my $info = volume_snapshot_info($builtin, $scfg, $storeid, $volname);
     my $base = $info->{ $info->{current}{parent} // '' };
 
@@ -942,7 +943,7 @@ sub api {
 sub register {
     my ($class) = @_;
     my $plugins = $class->private()->{plugins};
-    my @types   = grep { $plugins->{$_} } qw(dir nfs iscsi lvm rbd);
+    my @types   = grep { $plugins->{$_} } qw(dir nfs cifs iscsi lvm rbd);
 
     if (!$plugins->{multipath}) { # another plugin's type of that name is left alone
         $class->SUPER::register();

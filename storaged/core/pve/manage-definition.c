@@ -58,7 +58,8 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         AUTO_JSON *here = NULL;
         int r;
 
-        if (!is_needed && (!d->is_new || !pve_has_package(job_get_core(j))))
+        if (!is_needed &&
+            (!d->is_new || !d->storage->type || !d->storage->type->has_plugin || !pve_has_package(job_get_core(j))))
                 return 0;
         /* Proxmox VE keeps serving the types that the plugin doesn't know. */
         if (!is_needed && job_pve_probe(j, &here, &why) >= 0 &&

@@ -308,7 +308,7 @@ class Plugin(DaemonTest):
         def check(change):
             return run(*STAND_IN, "-MPVE::Storage", "-e", f"{change}; do '{REPO}/pve/pve-check'").json
 
-        types = dict.fromkeys(("dir", "nfs", "glusterfs", "lvm", "rbd", "multipath"), 1)
+        types = dict.fromkeys(("dir", "nfs", "cifs", "glusterfs", "lvm", "rbd", "multipath"), 1)
         self.assertEqual(check(""), {"api": 15, "plugin": self.d.get("/version")["version"], "types": types, "problems": []})
         displaced = check("PVE::Storage::Plugin->private->{plugins}{lvm} = 'Other'")
         self.assertEqual(displaced["types"], dict(types, lvm=0))

@@ -8,9 +8,9 @@ use warnings;
 
 use Symbol qw(qualify_to_ref);
 
-our @SHARED_STORAGE = qw(nfs rbd);
+our @SHARED_STORAGE = qw(nfs cifs rbd);
 
-my $registry = { plugins => { map { $_ => __PACKAGE__ } qw(dir nfs lvm rbd) } };
+my $registry = { plugins => { map { $_ => __PACKAGE__ } qw(dir nfs cifs lvm rbd) } };
 my @calls;
 
 my %ANSWERS = (
