@@ -37,7 +37,7 @@ static int cifs_mount(FileStore *fs, const char *path, STORAGED_ERR)
 
         if (r < 0)
                 return r;
-        p.options = options = share_mount_options(&c->share, credentials);
+        p.options = options = share_mount_options(&c->share, filestore_get_disk_dir(fs) != NULL, credentials);
         if (!options)
                 return error_set(err, -ENOMEM, "out of memory");
         return mount_make(path, &p.plan, fs->is_creating_base, err);
@@ -72,9 +72,23 @@ static int cifs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, ST
                 sizeof(soft), "SOFT_MOUNT", "warning", SOFT_TEXT,
                 "add 'hard' to its options, then unmount it on each node while no guest uses it"
         };
+        const char *options = ((NetStore *) fs)->mount.options, *missing = share_find_missing_option(options);
+        char summary[128];
+        const struct storaged_finding unfit = {
+                sizeof(unfit), "SMB_OPTION_MISSING", "error", summary,
+                "unmount it, and storaged mounts it with that option; or add it in /etc/fstab"
+        };
+        int r = has_soft_disks(fs, options) ? fn(userdata, &soft) : 0;
 
         (void) err;
-        return has_soft_disks(fs, ((NetStore *) fs)->mount.options) ? fn(userdata, &soft) : 0;
+        (void) snprintf(summary, sizeof(summary), "guests can't write to their disks, because the mount lacks %s",
+                        missing ?: "");
+        return r == 0 && missing && filestore_get_disk_dir(fs) ? fn(userdata, &unfit) : r;
+}
+
+static bool cifs_has_password(NetStore *n)
+{
+        return access(((Cifs *) n)->share.password_file, F_OK) == 0;
 }
 
 static const NetStoreKind cifs_kind = {
@@ -89,6 +103,7 @@ static const NetStoreKind cifs_kind = {
         .ping = cifs_ping,
         .is_ours = cifs_is_ours,
         .is_stale = cifs_is_stale,
+        .has_password = cifs_has_password,
         .if_failing = "see `dmesg` and the server's log",
         .mount = cifs_mount,
 };
@@ -222,6 +237,7 @@ static const struct storaged_field form[] = {
           .params = "server=server username=username password=password domain=domain" },
         { .property = "storage" },
         { .property = "content" },
+        { .property = "options" },
         { .property = "nodes" },
         { 0 },
 };

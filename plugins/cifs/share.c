@@ -5,6 +5,7 @@
  */
 #include "cifs/share.h"
 
+#include <pwd.h>
 #include <sys/mman.h>
 
 #include "base/str.h"
@@ -12,6 +13,7 @@
 
 #define SMB_PORT 445
 #define CREDENTIALS_MAX 65536
+#define QEMU_USER "libvirt-qemu"
 #define SLASHES "/\\"
 
 const char *share_find_option(const char *options, const char *key)
@@ -167,7 +169,39 @@ int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
         return 0;
 }
 
-char *share_mount_options(const Share *s, int credentials)
+/* Its QEMU is root and takes no locks, and its containers read their backups' files as other users. */
+static bool is_proxmox(void)
+{
+        return access("/usr/bin/pveversion", F_OK) == 0;
+}
+
+const char *share_find_missing_option(const char *options)
+{
+        bool only_root_writes = str_skip(share_find_option(options, "uid") ?: "", "0") &&
+                                !share_find_option(options, "noperm") &&
+                                !(strtoul(share_find_option(options, "file_mode") ?: "777", NULL, 8) & 022);
+
+        if (is_proxmox())
+                return NULL;
+        return !share_find_option(options, "nobrl")      ? "nobrl"
+               : only_root_writes && getpwnam(QEMU_USER) ? "uid=" QEMU_USER
+                                                         : NULL;
+}
+
+/* All files have one owner and mode, which libvirt can't change. By default every user could read them. */
+static void add_owner(const Share *s, bool has_disks, StrBuf *b)
+{
+        const struct passwd *qemu = getpwnam(QEMU_USER);
+
+        if (!share_find_option(s->options, "file_mode"))
+                strbuf_adds(b, ",file_mode=0750");
+        if (qemu && has_disks && !share_find_option(s->options, "uid"))
+                strbuf_addf(b, ",uid=%u", qemu->pw_uid);
+        else if (qemu && !share_find_option(s->options, "gid"))
+                strbuf_addf(b, ",gid=%u", qemu->pw_gid);
+}
+
+char *share_mount_options(const Share *s, bool has_disks, int credentials)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
@@ -178,6 +212,8 @@ char *share_mount_options(const Share *s, int credentials)
         strbuf_adds(&b, ",nosharesock");
         /* The locks of SMB are mandatory: those that QEMU takes would fail its own writes to the first sector. */
         strbuf_adds(&b, ",nobrl");
+        if (!is_proxmox())
+                add_owner(s, has_disks, &b);
         if (credentials >= 0)
                 strbuf_addf(&b, ",credentials=/proc/self/fd/%d", credentials);
         else if (!has_login_in_options(s))

@@ -30,7 +30,9 @@ const char *share_find_option(const char *options, const char *key);
 /* A credentials file in memory, which programs inherit. *ret_fd stays as it is if there is no password. */
 int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR);
 /* `credentials`: that file, or negative. Free the result. NULL: out of memory. */
-char *share_mount_options(const Share *s, int credentials);
+char *share_mount_options(const Share *s, bool has_disks, int credentials);
+/* An option that a mount with these lacks for this node's guests to write; or NULL. */
+const char *share_find_missing_option(const char *options);
 /* Turns the message of a failed mount.cifs into an error with advice. */
 int share_explain_mount(const char *message, STORAGED_ERR);
 /* Calls `fn` for each share of files in the output of `smbclient --grepable --list`, which it overwrites. */

@@ -198,7 +198,7 @@ static int rename_image(FileStore *fs, STORAGED_VOL, const char *from, const cha
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        r = fs->data->ops->rename(fs->data, from_rel, to_rel, 0);
+        r = store_replace(fs, from_rel, to_rel);
         return r < 0 ? store_fail(fs, err, r, "rename", from_rel) : 0;
 }
 

@@ -170,7 +170,7 @@ static void undo_link(FileStore *fs, const char *rel, const char *snap_rel, cons
                 (void) ops->unlink(fs->data, snap_rel); /* else the next activation removes it */
 }
 
-/* Replaces nothing. A crash in between leaves the image under the snapshot's name only. */
+/* Replaces nothing. After a crash in between, store_restore_leftover() takes the second step. */
 static int swap_by_renames(FileStore *fs, const char *rel, const char *snap_rel, StoreTmp *tmp, STORAGED_ERR)
 {
         Tree *t = fs->data;
@@ -178,7 +178,7 @@ static int swap_by_renames(FileStore *fs, const char *rel, const char *snap_rel,
 
         if (r < 0)
                 return store_fail(fs, err, r, "create the snapshot file", snap_rel);
-        r = t->ops->rename(t, tmp->rel, rel, TREE_NO_REPLACE);
+        r = store_fault(fs, "replace.aside", NULL) ?: t->ops->rename(t, tmp->rel, rel, TREE_NO_REPLACE);
         if (r < 0 && t->ops->rename(t, snap_rel, rel, TREE_NO_REPLACE) < 0)
                 return error_set(err, r,
                                  "%s storage \"%s\": the snapshot has failed (%s): if %s is missing, rename %s to it",
@@ -220,7 +220,7 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                 return store_fail(fs, err, r, "create the snapshot file", snap_rel);
         r = store_fault(fs, "snapshot.linked", err);
         if (r == 0) {
-                r = fs->data->ops->rename(fs->data, tmp.rel, rel, 0);
+                r = store_replace(fs, tmp.rel, rel);
                 if (r < 0)
                         (void) store_fail(fs, err, r, "put the overlay in place of", rel);
         }
@@ -271,7 +271,7 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        r = fs->data->ops->rename(fs->data, tmp.rel, rel, 0);
+        r = store_replace(fs, tmp.rel, rel);
         if (r < 0)
                 return store_fail(fs, err, r, "put the new overlay in place of", rel);
         tmp.tree = NULL;
@@ -312,7 +312,7 @@ static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_r
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
-        r = fs->data->ops->rename(fs->data, snap_rel, child_rel, 0);
+        r = store_replace(fs, snap_rel, child_rel);
         return r < 0 ? store_fail(fs, err, r, "replace", child_rel) : 0;
 }
 

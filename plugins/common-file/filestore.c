@@ -15,6 +15,7 @@
  *   TYPE.clone.created           the overlay is a temporary
  *   TYPE.clone.linked            it has its name
  *   TYPE.template.renamed        it is called base-…, but not protected yet
+ *   TYPE.replace.aside           on SMB: the old file has left its name, and the new one has not taken it
  *   TYPE.rename.done             it has its new name
  *   TYPE.snapshot.created        chain: the overlay is a temporary
  *   TYPE.snapshot.linked         chain: the image has both names

@@ -126,6 +126,8 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         r = snap && fs->has_chain ? chain_path(fs, vol, snap, rel, err) : layout_path(fs, vol, rel, err);
         if (r < 0)
                 return r;
+        if (!snap && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE)
+                store_restore_image(fs, rel);
         r = fs->data->ops->stat(fs->data, rel, &attr);
         if (r == 0 && attr.type == TREE_LINK && !is_library_link(fs, vol, rel))
                 r = -ELOOP;

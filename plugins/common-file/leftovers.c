@@ -110,7 +110,7 @@ static int remove_leftover(void *userdata, const char *rel, bool is_ours)
         FileStore *fs = userdata;
         int r;
 
-        if (!is_ours)
+        if (!is_ours || store_restore_leftover(fs, rel))
                 return 0;
         undo_snapshot(fs, rel);
         chain_finish_deletion(fs, rel);

@@ -250,6 +250,8 @@ int netstore_identify(void *self, const struct storaged_identify_spec *spec, str
         NetStore *n = self;
         int r = find_mount(n, false, err);
 
+        if (r > 0 && spec->mark == STORAGED_MARK_WRITE && kind_of(n)->has_password && kind_of(n)->has_password(n))
+                r = 0;
         if (r >= 0)
                 r = r > 0 ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err);
         if (r < 0)

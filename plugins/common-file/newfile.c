@@ -108,6 +108,10 @@ static int take_name(FileStore *fs, NewFile *f, const char *wanted, struct stora
 int newfile_name(FileStore *fs, uint32_t vmid, uint32_t format, const char *prefix, const char *wanted, NewFile *ret,
                  struct storaged_error *err)
 {
+        char any[TREE_PATH_MAX];
+
+        if (layout_image_path(fs, vmid, ".qcow2", any, NULL) == 0)
+                store_restore_image(fs, any); /* or its name would look free */
         ret->vmid = vmid;
         ret->format = format;
         return wanted ? take_name(fs, ret, wanted, err) : pick_name(fs, ret, prefix, err);

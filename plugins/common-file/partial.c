@@ -139,7 +139,8 @@ static int publish(FileStore *fs, const struct storaged_partial_spec *spec, STOR
 
         if (r < 0)
                 return r;
-        r = fs->data->ops->rename(fs->data, partial, rel, spec->step == STORAGED_PARTIAL_REPLACE ? 0 : TREE_NO_REPLACE);
+        r = spec->step == STORAGED_PARTIAL_REPLACE ? store_replace(fs, partial, rel)
+                                                   : fs->data->ops->rename(fs->data, partial, rel, TREE_NO_REPLACE);
         if (r < 0)
                 return store_fail(fs, err, r, "create", rel);
         (void) discard(fs->data, layout_dir(fs, spec->content), spec->key); /* only the record is left */

@@ -89,3 +89,12 @@ static inline void store_tmp_dropp(StoreTmp *tmp)
 void store_remove_old_marks(FileStore *fs);
 /* Removes the file `rel` if its name is that of a partial file, and it was abandoned (partial.c). */
 void store_expire_partial(FileStore *fs, const char *dir, const char *name);
+
+/* --- replace.c */
+
+/* Renames in the data tree, whether or not `to` exists or is open. 0 or -errno. */
+int store_replace(FileStore *fs, const char *from, const char *to);
+/* Gives a leftover the name that an interrupted replacement has left empty. False if it is not needed for that. */
+bool store_restore_leftover(FileStore *fs, const char *rel);
+/* The same for the files beside `rel` whose names end in its name, whichever node has left them. */
+void store_restore_image(FileStore *fs, const char *rel);

@@ -191,7 +191,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
                 r = store_fault(fs, "upload.written", err);
         if (r < 0)
                 return r;
-        r = fs->data->ops->rename(fs->data, tmp.rel, rel, 0);
+        r = store_replace(fs, tmp.rel, rel);
         if (r < 0)
                 return store_fail(fs, err, r, "rename the upload to", rel);
         tmp.tree = NULL;

@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         AUTO(share_deinit) Share s = { 0 };
 
         if (share_init(&s, NULL, &config, &err) == 0) {
-                AUTO(freep) char *source = share_source(&s), *options = share_mount_options(&s, -1);
+                AUTO(freep) char *source = share_source(&s), *options = share_mount_options(&s, true, -1);
 
                 (void) share_is_mounted_as(&s, &(MountInfo) { .type = "cifs", .source = text });
                 /* An accepted name adds no option, and its mount is recognised. */

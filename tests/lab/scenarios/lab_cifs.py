@@ -6,15 +6,18 @@ import shlex
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main
+from harness import main, wait_until
 from labcase import LabCase
 from labfiler import FILE, ONE_NODE, PATH, THREE_NODES, FilerStory
 from laboracle import Oracle, finds
+from labtarget import SLOW
+from labkit import cluster
 from labkit.filer import Samba
 
 SERVER = "10.77.1.250"
 LOGIN = f"--username {Samba.USER} --domain LAB --password {shlex.quote(Samba.PASSWORD)}"
 BARE = f"pvesm add cifs nas --server {SERVER}"
+CHAIN, IMAGE = "nas:200/vm-200-disk-0.qcow2", f"{PATH}/images/200/vm-200-disk-0.qcow2"
 KRB5_CONF = f"[libdefaults]\ndefault_realm = LAB.TEST\nrdns = false\ndns_lookup_kdc = false\n[realms]\nLAB.TEST = {{\nkdc = {SERVER}\n}}"
 
 
@@ -35,7 +38,8 @@ class Alone(CifsCase):
 
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.library_for_guests, self.kerberos,
-                   self.replaced_directory, self.chains, self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
+                   self.replaced_directory, self.chains, self.open_files_are_replaced, self.interrupted_replacements, self.owner_of_files,
+                   self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
                    self.contract_suite)
 
     def scan(self):
@@ -96,13 +100,40 @@ class Alone(CifsCase):
         self.remove()
 
     def chains(self):
-        volume, image = "nas:200/vm-200-disk-0.qcow2", f"{PATH}/images/200/vm-200-disk-0.qcow2"
         self.sh(f"{self.ADD} --snapshot-as-volume-chain 1; pvesm alloc nas 200 '' 4M --format qcow2")
-        self.sh(f"pvesm snapshot add {volume} open 3< {image}; pvesm snapshot remove {volume} open")  # SMB can't replace an open file
-        self.sh(f"""for i in 1 2 3; do qemu-io -c "write -P $i ${{i}}M 4k" {image}; pvesm snapshot add {volume} s$i; done
-                    qemu-io -c 'write -P 9 1M 3M' {image}; pvesm snapshot rollback {volume} s3
-                    for i in 2 1 3; do pvesm snapshot remove {volume} s$i; done
-                    for i in 1 2 3; do qemu-io -c "read -P $i ${{i}}M 4k" {image}; done; pvesm free {volume}""")
+        self.sh(f"pvesm snapshot add {CHAIN} open 3< {IMAGE}; pvesm snapshot remove {CHAIN} open")  # SMB can't replace an open file
+        self.sh(f"""for i in 1 2 3; do qemu-io -c "write -P $i ${{i}}M 4k" {IMAGE}; pvesm snapshot add {CHAIN} s$i; done
+                    qemu-io -c 'write -P 9 1M 3M' {IMAGE}; pvesm snapshot rollback {CHAIN} s3
+                    for i in 2 1 3; do pvesm snapshot remove {CHAIN} s$i; done
+                    for i in 1 2 3; do qemu-io -c "read -P $i ${{i}}M 4k" {IMAGE}; done; pvesm free {CHAIN}""")
+        self.remove()
+
+    def open_files_are_replaced(self):
+        self.sh(f"""{self.ADD} --snapshot-as-volume-chain 1 --content images,iso; pvesm alloc nas 200 '' 4M --format qcow2
+                    qemu-io -c 'write -P 1 0 4k' {IMAGE}; pvesm snapshot add {CHAIN} one; qemu-io -c 'write -P 2 0 4k' {IMAGE}
+                    mkdir -p /backup; PASSWD={shlex.quote(Samba.PASSWORD)} mount -t cifs -o username={Samba.USER},nosharesock //{SERVER}/vm /backup
+                    pvesm snapshot rollback {CHAIN} one 3< {IMAGE.replace(PATH, "/backup")}; umount /backup; qemu-io -c 'read -P 1 0 4k' {IMAGE}""")
+        iso = f"{PATH}/template/iso/a.iso"
+        self.sh(f"echo old > {iso}; echo new > /run/a.iso; pvesm upload nas /run/a.iso --content iso 3< {iso}")
+        self.assertEqual(self.sh(f"cat {iso}"), "new")
+
+    def interrupted_replacements(self):
+        for step in f"add {CHAIN} two", f"rollback {CHAIN} two", f"remove {CHAIN} one":
+            cluster.restart_storaged(self.lab, 1, faults="cifs.replace.aside=kill")
+            self.refused(f"pvesm snapshot {step}", "worker|process")
+            self.sh(f"pvesm activate {CHAIN}; qemu-io -c 'read -P 1 0 4k' {IMAGE}; pvesm deactivate {CHAIN}")
+        self.assertEqual(self.sh(f"cd {PATH}/images/200; echo *"), "snap-two-vm-200-disk-0.qcow2 vm-200-disk-0.qcow2")  # finished, not undone
+        cluster.restart_storaged(self.lab, 1)
+
+    def owner_of_files(self):
+        self.refused(f"setpriv --reuid nobody --regid nogroup --clear-groups cat {IMAGE}", "Permission denied")
+        self.sh("useradd libvirt-qemu")
+        self.assertIn("SMB_OPTION_MISSING", self.on(1, "pvesm doctor --output-format json")[1])
+        wait_until(lambda: self.on(1, f"umount {PATH}")[0] == 0, "it is unmounted", SLOW, 0.5)
+        wait_until(self.mounts, "the new mount", SLOW, 0.5)
+        self.sh(f"setpriv --reuid libvirt-qemu --regid nogroup --clear-groups qemu-io -c 'write 0 4k' {IMAGE}")
+        self.assertNotIn("SMB_OPTION_MISSING", self.on(1, "pvesm doctor --output-format json")[1])
+        self.sh(f"pvesm free {CHAIN}")
         self.remove()
 
     def outages_under_a_writer(self):
@@ -140,6 +171,7 @@ class Cluster(CifsCase):
 
     def test_story(self):
         self.cluster_story()
+        self.refused("pvesm set nas --password mistyped", "refuses access.*nothing was changed")
 
 
 if __name__ == "__main__":

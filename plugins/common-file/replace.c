@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Replacing a file. On SMB, a rename onto an open file fails and deletes that file, so it is moved aside first. If the
+ * node dies just then, the name is missing, and the old file's temporary name has the hash of the file that belongs
+ * there. The rename is then finished, not undone: a running guest may already have written to the new file.
+ */
+#include <errno.h>
+
+#include "base/str.h"
+#include "common-file/image-cache.h"
+#include "common-file/layout.h"
+#include "common-file/store.h"
+
+#define ASIDE "old-" /* the hash and a number follow */
+
+static int dir_length(const char *rel)
+{
+        return (int) (basename(rel) - rel);
+}
+
+static unsigned hash_name(const char *name)
+{
+        unsigned hash = 2166136261u;
+
+        while (*name)
+                hash = (hash ^ (unsigned char) *name++) * 16777619u;
+        return hash | 1;
+}
+
+int store_replace(FileStore *fs, const char *from, const char *to)
+{
+        Tree *t = fs->data;
+        char aside[TREE_PATH_MAX];
+        TreeAttr attr;
+        int r;
+
+        if (!fs->kind->loses_open_targets)
+                return t->ops->rename(t, from, to, 0);
+        r = t->ops->rename(t, from, to, TREE_NO_REPLACE);
+        if (r != -EEXIST)
+                return r;
+        if (t->ops->stat(t, to, &attr) == 0 && attr.type == TREE_DIR)
+                return -EISDIR;
+        if (snprintf(aside, sizeof(aside), "%.*s%s" ASIDE "%x-%x-%s", dir_length(to), to, fs->tmp_prefix,
+                     hash_name(basename(from)), arc4random(), basename(to)) >= TREE_PATH_MAX)
+                return -ENAMETOOLONG;
+        r = t->ops->rename(t, to, aside, TREE_NO_REPLACE);
+        if (r < 0)
+                return r;
+        r = store_fault(fs, "replace.aside", NULL) ?: t->ops->rename(t, from, to, TREE_NO_REPLACE);
+        /* If either fails, it is a leftover. */
+        (void) (r < 0 ? t->ops->rename(t, aside, to, TREE_NO_REPLACE) : t->ops->unlink(t, aside));
+        return r;
+}
+
+/* The name that a temporary stands for; "" if it is none. *ret_hash is 0 unless it was moved aside. */
+static const char *get_final_name(const char *name, unsigned *ret_hash)
+{
+        const char *rest = store_is_tmp(name) ? strchr(name, '~') : NULL;
+        int n = 0;
+
+        *ret_hash = 0;
+        (void) sscanf(rest ?: "", "~%*u-%*u-" ASIDE "%x-%*x-%n", ret_hash, &n);
+        (void) sscanf(rest ?: "", "~%*u-%*u-%*u-%n", &n);
+        return n > 0 ? rest + n : "";
+}
+
+/* A snapshot has renamed the image, but has not put this overlay in its place. */
+static bool is_overlay_for(FileStore *fs, const char *rel, const char *name)
+{
+        char below[2 * TREE_PATH_MAX];
+        ImageInfo info;
+        TreeAttr attr;
+
+        if (image_read(fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0 || !layout_is_snapshot_file(info.backing) ||
+            layout_is_snapshot_file(name) || !str_ends_with(info.backing, name))
+                return false;
+        (void) snprintf(below, sizeof(below), "%.*s%.255s", dir_length(rel), rel, info.backing);
+        return fs->control->ops->stat(fs->control, below, &attr) == 0;
+}
+
+static int list_beside(FileStore *fs, const char *rel, int (*fn)(void *, const char *, const TreeAttr *),
+                       void *userdata)
+{
+        char dir[TREE_PATH_MAX];
+
+        (void) snprintf(dir, sizeof(dir), "%.*s", dir_length(rel) - 1, rel);
+        return fs->control->ops->list(fs->control, dir, TREE_NAMES_ONLY, fn, userdata);
+}
+
+typedef struct Source {
+        unsigned hash;
+        char rel[TREE_PATH_MAX];
+} Source;
+
+static int take_source(void *userdata, const char *name, const TreeAttr *attr)
+{
+        Source *s = userdata;
+        size_t n = (size_t) dir_length(s->rel);
+
+        (void) attr;
+        return hash_name(name) == s->hash && snprintf(s->rel + n, sizeof(s->rel) - n, "%s", name) > 0;
+}
+
+/* If the new file was a temporary and is gone, nobody has used it, and the old one returns. */
+bool store_restore_leftover(FileStore *fs, const char *rel)
+{
+        Source source;
+        const char *name = get_final_name(basename(rel), &source.hash);
+        char to[TREE_PATH_MAX];
+        int r;
+
+        if (!fs->kind->loses_open_targets || !*name || (!source.hash && !is_overlay_for(fs, rel, name)))
+                return false;
+        (void) snprintf(to, sizeof(to), "%.*s%s", dir_length(rel), rel, name);
+        (void) snprintf(source.rel, sizeof(source.rel), "%s", rel);
+        r = source.hash ? list_beside(fs, rel, take_source, &source) : 0;
+        if (r >= 0)
+                r = fs->control->ops->rename(fs->control, source.rel, to, TREE_NO_REPLACE);
+        if (r == 0)
+                (void) fs->control->ops->unlink(fs->control, rel);
+        if (r != -EEXIST)
+                fs->host->log(fs->host->handle, STORAGED_LOG_WARNING,
+                              "storage %s: restore %s after an interrupted operation: %s", fs->storage, to,
+                              r < 0 ? strerror(-r) : "done");
+        return r != -EEXIST;
+}
+
+typedef struct Search {
+        FileStore *fs;
+        const char *rel;
+} Search;
+
+static int restore_entry(void *userdata, const char *name, const TreeAttr *attr)
+{
+        const Search *s = userdata;
+        char rel[TREE_PATH_MAX];
+        unsigned hash;
+
+        (void) attr;
+        (void) snprintf(rel, sizeof(rel), "%.*s%s", dir_length(s->rel), s->rel, name);
+        if (str_ends_with(get_final_name(name, &hash), basename(s->rel))) /* its snapshots, too */
+                (void) store_restore_leftover(s->fs, rel);
+        return 0;
+}
+
+void store_restore_image(FileStore *fs, const char *rel)
+{
+        if (fs->kind->loses_open_targets && fs->has_chain)
+                (void) list_beside(fs, rel, restore_entry, &(Search) { fs, rel });
+}
