@@ -8,14 +8,14 @@ all: $(B)/storaged-cut-off
 $(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/cutoff.c plugins/common-lvm/dm.c)
 	$(link) $^ -ldevmapper
 
-LVM_SCRIPTS := $(B)/storaged-adopt-locks $(B)/storaged-wait-locks
+LVM_SCRIPTS := $(B)/storaged-adopt-locks
 all: $(LVM_SCRIPTS)
 $(LVM_SCRIPTS): $(B)/%: plugins/lvm/program/%
 	$(Q)install -D $< $@
 
 install: install-lvm
 .PHONY: install-lvm
-install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS)
+install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
 	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
 	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf

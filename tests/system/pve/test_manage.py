@@ -279,7 +279,7 @@ class Groups(Pve):
 
     def test_the_wait_at_boot(self):
         put(self.tmp, "/bin/storagectl", f'#!/bin/sh\nexec {self.d.build}/pvesm "$@"\n')
-        wait = ("timeout", 3, REPO + "/plugins/lvm/program/storaged-wait-locks")
+        wait = ("timeout", 3, REPO + "/dist/storaged-wait-active", "lvm")
         env = dict(self.d.env, PATH=f"{self.tmp}/bin:{os.environ['PATH']}")
         self.write_config("lvm: ibm\n\tvgname ibm\n\tshared 1\n\nlvm: late\n\tvgname late\n\tshared 1\n\nlvm: off\n\tvgname off\n\tdisable\n")
         wait_until(lambda: b"late" in self.d.request("GET", "/storage").body, "the file is read")
@@ -287,7 +287,7 @@ class Groups(Pve):
         r = run(*wait, env=env, check=False)
         self.assertEqual((r.rc, r.out), (124, "waiting for late\n"))
         self.lockd.group("late")
-        run("timeout", 50, wait[2], env=env)
+        run("timeout", 50, *wait[2:], env=env)
 
 
 @needs_root()
