@@ -99,6 +99,7 @@ static const Param move_params[] = {
         { .name = "drop-snapshots",
           .type = PARAM_BOOLEAN,
           .text = "Move the volume even if its snapshots can't go along." },
+        { .name = "vmid", .type = PARAM_INTEGER, .text = "VMID for the new name of a whole LUN whose guest has none." },
         { .name = "verify",
           .type = PARAM_BOOLEAN,
           .text = "Read the copy of a stopped volume back and compare checksums. Default: 1." },

@@ -89,6 +89,7 @@ static void move(Request *r)
                 .round = request_get(r, "round"),
                 .has_bwlimit = request_get(r, "bwlimit") != NULL,
                 .bwlimit = (uint64_t) params_get_int(&r->params, "bwlimit", 0),
+                .vmid = (uint32_t) params_get_int(&r->params, "vmid", 0),
                 .delete_source = params_get_bool(&r->params, "delete", false),
                 .drop_snapshots = params_get_bool(&r->params, "drop-snapshots", false),
                 .skip_verify = !params_get_bool(&r->params, "verify", true),
@@ -135,6 +136,10 @@ static const char *const formats[] = { "raw", "qcow2", "vmdk", NULL };
           .type = PARAM_ENUM, \
           .values = formats,  \
           .description = "Default: the present format if the target has it, or one that keeps the snapshots." }
+#define OWNER_PARAM           \
+        { .name = "vmid",     \
+          .type = PARAM_VMID, \
+          .description = "VMID for the new name of a whole LUN whose guest has none." }
 #define DROP_PARAM                  \
         { .name = "drop-snapshots", \
           .type = PARAM_BOOLEAN,    \
@@ -147,6 +152,7 @@ static const ParamSpec plan_params[] = {
           .description = "Only this storage." },
         FORMAT_PARAM,
         DROP_PARAM,
+        OWNER_PARAM,
         { .name = "round",
           .max_length = 128,
           .description =
@@ -163,6 +169,7 @@ static const ParamSpec move_params[] = {
           .description = "Storage to move to." },
         FORMAT_PARAM,
         DROP_PARAM,
+        OWNER_PARAM,
         BWLIMIT_PARAM,
         { .name = "delete",
           .type = PARAM_BOOLEAN,

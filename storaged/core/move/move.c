@@ -73,7 +73,8 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
                 return error_oom(err);
         r = wait_for_recovery(j, volid, err);
         if (r >= 0)
-                r = source_read(j, spec->guests, volid, &d->source, err);
+                r = source_read(j, spec->guests, volid, &d->source, err)
+                            ?: source_give_vmid(&d->source, spec->vmid, err);
         if (r >= 0)
                 r = plan_make(j, spec, &d->source, &d->plan, err);
         if (r >= 0)

@@ -19,6 +19,7 @@ typedef struct MoveSpec {
         bool has_bwlimit;
         uint64_t bwlimit;    /* KiB/s, 0: unlimited; without has_bwlimit the configured limits apply */
         bool delete_source;  /* else the old volume is kept, and marked */
+        uint32_t vmid;       /* for the new name, if neither the volume nor its guest has one; or 0 */
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
         /* For the plans of many volumes: from job_move_survey(). NULL: the guests are asked now. */

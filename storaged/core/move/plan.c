@@ -136,7 +136,7 @@ static bool check_storage(Plan *p)
                 return refuse(p, OBSTACLE_UNSUPPORTED, "choose another storage",
                               "type '%s' can't create and rename volumes", p->to->type_name);
         if (source_is_image(p->source) && p->source->name.vmid == 0 && p->use->guest.vmid == 0)
-                return refuse(p, OBSTACLE_UNSUPPORTED, "use `pvesm copy` with a name for the copy",
+                return refuse(p, OBSTACLE_UNSUPPORTED, "choose a number for its new name, with --vmid",
                               "it belongs to no guest with a VMID");
         return true;
 }
@@ -630,7 +630,8 @@ int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storag
 {
         AUTO_JSON *statuses = NULL, *rows = json_object_new_array();
         AUTO(source_deinit) Source source = { 0 };
-        int r = source_read(j, spec->guests, spec->volumes[0], &source, err);
+        int r = source_read(j, spec->guests, spec->volumes[0], &source, err)
+                        ?: source_give_vmid(&source, spec->vmid, err);
 
         if (r >= 0)
                 r = read_status(j, spec->storage, &statuses, err);

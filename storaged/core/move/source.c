@@ -254,3 +254,11 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
                 r = read_use(guests ?: &own, ret, err);
         return r < 0 ? r : read_base(j, ret, err) ?: read_link(j, ret, err);
 }
+
+int source_give_vmid(Source *s, uint32_t vmid, struct storaged_error *err)
+{
+        if (vmid == 0 || !source_is_image(s) || s->name.vmid > 0 || s->use.guest.vmid > 0)
+                return 0;
+        s->name.vmid = vmid;
+        return move_check_memory(json_add_uint(s->name.json, "vmid", vmid), err); /* for the journal, and the rights */
+}

@@ -89,3 +89,5 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
 int source_read_holder(Job *j, Source *s, struct storaged_error *err);
 /* -EBUSY if it was resized or its snapshots have changed since it was read. Otherwise its stat is new. */
 int source_check_unchanged(Job *j, Source *s, struct storaged_error *err);
+/* A whole LUN has no VMID in its name, and libvirt's guests have none either. 0 changes nothing. */
+int source_give_vmid(Source *s, uint32_t vmid, struct storaged_error *err);

@@ -119,6 +119,9 @@ class Tgt(IscsiCase):
     def whole_luns(self):
         self.sh(f"pvesm deactivate {VOLUME}")
         self.sh(f"pvesm export {VOLUME} raw+size /share/stream; cmp -i 8:0 -n 2M /share/stream {san.device(1)}")
+        self.add_local_storage()
+        self.refused(f"pvesm move {VOLUME} files", "--vmid")
+        self.sh(f"pvesm move {VOLUME} files --vmid 700; cmp -n 2M /files/images/700/vm-700-* {san.device(1)}; pvesm unmark {VOLUME}")
         self.refused("pvesm alloc san 100 '' 1M", "support")
         self.refused(f"pvesm free {VOLUME}", "support")
 
