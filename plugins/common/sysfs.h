@@ -4,6 +4,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* How "ifacename" begins for an iSCSI session whose plugin scans single LUNs itself. No storage id begins like that. */
+#define SYSFS_MANUAL_IFACE "storaged-_"
+
 /* The trimmed attribute, truncated to `size`. Returns its length, or -errno (then `ret` is ""). */
 int sysfs_text(int dir, const char *name, char *ret, size_t size);
 /* Reads raw bytes; returns their number, or -errno. */

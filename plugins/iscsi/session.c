@@ -19,7 +19,8 @@ typedef struct Walk {
 
 void session_name_iface(const Target *t, const Portal *p, char ret[static IFACE_MAX])
 {
-        (void) snprintf(ret, IFACE_MAX, "storaged-%.32s-%08x", t->storage, target_hash(t, p->text));
+        (void) snprintf(ret, IFACE_MAX, "%s%.32s-%08x", t->lun_owner ? SYSFS_MANUAL_IFACE : "storaged-", t->storage,
+                        target_hash(t, p->text));
 }
 
 /* Returns `buf`; "" if the attribute is not set. */

@@ -500,7 +500,7 @@ static size_t parse_places(const char *text, int sys, ScanWrite *ret)
                 (void) snprintf(ret[n].path, sizeof(ret[n].path), "/sys/class/scsi_host/host%u/scan", host);
                 (void) snprintf(ret[n].text, sizeof(ret[n].text), "%u %u %llu", channel, id, lun);
                 (void) snprintf(name, sizeof(name), "host%u", host);
-                n += access(ret[n].path, W_OK) == 0 && !act_is_ata_host(sys, name);
+                n += access(ret[n].path, W_OK) == 0 && !act_is_spared_host(sys, name);
         }
         return n;
 }

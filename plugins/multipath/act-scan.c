@@ -198,7 +198,17 @@ static int on_session(void *userdata, int dir, const char *name, uint64_t inode)
         return add_target(f, host, 0, id);
 }
 
-bool act_is_ata_host(int sys, const char *host)
+static int is_manual_session(void *userdata, int dir, const char *name, uint64_t inode)
+{
+        char path[128], iface[128];
+
+        (void) userdata, (void) inode;
+        (void) snprintf(path, sizeof(path), "%.31s/iscsi_session/%.31s/ifacename", name, name);
+        return sysfs_text(dir, path, iface, sizeof(iface)) > 0 && str_skip(iface, SYSFS_MANUAL_IFACE);
+}
+
+/* A scan would reset the link of the node's own ATA disk, or attach disks that another plugin hands out one by one. */
+bool act_is_spared_host(int sys, const char *host)
 {
         char path[64], place[1024];
         const char *at;
@@ -208,7 +218,8 @@ bool act_is_ata_host(int sys, const char *host)
         n = readlinkat(sys, path, place, sizeof(place) - 1); /* …/ata1/host0/scsi_host/host0 */
         place[n > 0 ? n : 0] = '\0';
         at = strstr(place, "/ata");
-        return at && isdigit((unsigned char) at[4]);
+        (void) snprintf(path, sizeof(path), "class/scsi_host/%.31s/device", host);
+        return (at && isdigit((unsigned char) at[4])) || sysfs_each(sys, path, is_manual_session, NULL) > 0;
 }
 
 static int add_host(void *userdata, int dir, const char *name, uint64_t inode)
@@ -221,8 +232,8 @@ static int add_host(void *userdata, int dir, const char *name, uint64_t inode)
         (void) snprintf(path, sizeof(path), "class/fc_host/%.31s/port_state", name);
         if (sysfs_text(f->sys, path, state, sizeof(state)) > 0 && strcmp(state, "Online") != 0)
                 return 0; /* scanning a port without a link would only time out */
-        if (act_is_ata_host(f->sys, name))
-                return 0; /* not a SAN, and a scan would reset the link of the node's own disk */
+        if (act_is_spared_host(f->sys, name))
+                return 0;
         return list_add(f->list, name, "- - -");
 }
 

@@ -78,8 +78,8 @@ int act_scan_hosts(Act *a);
 /* Waits until udev and multipathd are idle, with a timeout; if it expires, the reply says so. */
 int act_settle(Act *a);
 int act_scan(Act *a);
-/* True for a SATA port such as "host0", whose link is reset by a scan. */
-bool act_is_ata_host(int sys, const char *host);
+/* True for a SCSI host, such as "host0", that must not be scanned as a whole. */
+bool act_is_spared_host(int sys, const char *host);
 
 /* --- act-remove.c */
 int act_block(Act *a);

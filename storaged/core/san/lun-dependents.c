@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/san/lun-storages.h"
 #include "core/san/lun.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
@@ -16,17 +17,12 @@ static bool has_target(const StorageConfig *s, const char *target)
 
 static bool is_on(const StorageConfig *user, const StorageConfig *below, json_object *luns)
 {
-        json_object *lun, *path, *id;
+        json_object *lun, *id;
 
-        for (size_t i = 0; (lun = json_get_row(luns, i)); i++) {
-                bool is_users = false;
-
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 for (size_t k = 0; (id = json_get_row(json_get(lun, "storages"), k)); k++)
-                        is_users |= str_eq(json_object_get_string(id), user->id);
-                for (size_t k = 0; is_users && (path = json_get_row(json_get(lun, "paths"), k)); k++)
-                        if (has_target(below, json_get_string(path, "target")))
+                        if (str_eq(json_object_get_string(id), user->id) && lun_is_on_target_of(lun, below))
                                 return true;
-        }
         return volid_is_on(storage_config_get(user, "base"), below->id);
 }
 
@@ -79,7 +75,7 @@ int job_lun_check_dependents(Job *j, const Defining *d, struct storaged_error *e
         old = config_find(c->config, d->id);
         for (size_t i = 0; old && i < c->config->n_storages; i++) {
                 const StorageConfig *user = c->config->storages[i];
-                bool depends = is_on(user, old, json_get(inventory, "luns"));
+                bool depends = user != old && is_on(user, old, json_get(inventory, "luns"));
 
                 for (size_t k = 0; depends && k < leaving.n; k++)
                         if (storage_config_is_enabled_on(user, leaving.items[k]))

@@ -93,6 +93,29 @@ static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record
                json_add_string(row, "kind", kin == VG_KIN_COPY ? "copy" : "namesake");
 }
 
+bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
+{
+        const char *target = storage_config_get(s, "target");
+        json_object *path;
+
+        for (size_t i = 0; target && (path = json_get_row(json_get(lun, "paths"), i)); i++)
+                if (strcasecmp(text(path, "target"), target) == 0)
+                        return true;
+        return false;
+}
+
+/* A storage that creates a LUN for each disk owns those of its target, however empty they look. */
+static int mark_disks(json_object *luns, const StorageConfig *s)
+{
+        json_object *lun;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && (lun = json_get_row(luns, i)); i++)
+                if (lun_is_on_target_of(lun, s))
+                        r = push(lun, "storages", s->id);
+        return r;
+}
+
 int luns_mark_storages(const Core *c, json_object *luns)
 {
         json_object *lun;
@@ -107,6 +130,8 @@ int luns_mark_storages(const Core *c, json_object *luns)
                 const StorageConfig *s = c->config->storages[k];
                 AUTO(vg_record_deinit) VgRecord record = { 0 };
 
+                if (storage_has_sessions(s) && type_has_op(s->type, SCHEMA_OP_ALLOC))
+                        r = mark_disks(luns, s);
                 if (!storage_get_volume_group(s) && !storage_config_get(s, "base"))
                         continue;
                 group_read_record(c, s, &record);

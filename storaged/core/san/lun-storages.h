@@ -9,6 +9,7 @@
  * node; and "lookalike_of": [{"storage", "vg", "kind": "copy" or "namesake"}]. 0 or -ENOMEM.
  */
 int luns_mark_storages(const Core *c, json_object *luns);
+bool lun_is_on_target_of(json_object *lun, const StorageConfig *s);
 /* Pure. What the LUN is to the recorded group; VG_KIN_OWN if any of its physical volumes belongs to it. */
 enum vg_kin lun_judge(json_object *lun, const VgRecord *record);
 /* Pure. Sets "storages" and "lookalike_of" of a row of luns_merge() from the views of its nodes. 0 or -ENOMEM. */

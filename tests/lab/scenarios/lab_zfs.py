@@ -66,10 +66,14 @@ class ServerStory(ZfsStory):
 
 
 class Contract(ServerStory, LabCase):
+    """Emulated, targetcli takes seconds for each LUN, so the whole suite does not fit into one slice."""
     KIND, SERVER, UP = "zk", 2, ("--nodes", "1", *LAB)
 
-    def test_contract(self):
-        self.run_contract("zfs", self.config, faults=FAULTS, is_lasting=True)
+    def test_even_tests(self):
+        self.run_contract("zfs", self.config, "export CONTRACT_HALF=0", FAULTS, is_lasting=True)
+
+    def test_odd_tests(self):
+        self.run_contract("zfs", self.config, "export CONTRACT_HALF=1", FAULTS, is_lasting=True)
 
 
 class Alone(ServerStory, LabCase):
@@ -111,6 +115,13 @@ class Alone(ServerStory, LabCase):
         before = self.server(f"cat {SAVED}")
         self.sh(self.add())
         self.assertEqual((self.read(DISK), self.devices()), ("theirs", (0, 0)))
+        self.sh("pvesm lun scan")
+        self.assertEqual(self.devices(), (0, 0))
+        self.sh(f"pvesm activate {DISK}")
+        wwid = self.data("lun list")["luns"][0]["wwid"]
+        for command in f"vg add {wwid} --vgname mine --locking none", f"lun remove {wwid}":
+            self.refused(f"pvesm {command}", "tank")
+        self.sh(f"pvesm deactivate {DISK}")
         self.refused(f"pvesm free {DISK}", "in another way")
         self.assertEqual(self.server(f"cat {SAVED}"), before)
         self.targetcli(f"/iscsi/{TARGET} delete 9")
@@ -154,7 +165,7 @@ class Alone(ServerStory, LabCase):
         node.boot(self.lab, self.SERVER)
         self.wait_state("unresponsive")
         node.wait_ready(self.lab, self.SERVER)
-        self.server(f"{SERVICES}; zpool import -d /dev/mapper tank; zvol_wait; targetctl restore /share/saved.json")
+        self.server(f"{SERVICES}; zpool import -d /dev/mapper tank; zvol_wait; install -D /share/saved.json {SAVED}; targetctl restore")
         self.wait_state("active")
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
@@ -175,6 +186,7 @@ class Alone(ServerStory, LabCase):
         self.assertNotIn("running", self.on(1, "cat /sys/block/sd*/device/state")[1])
         self.server("targetctl restore")
         wait_until(lambda: self.devices() == before and self.on(1, read)[0] == 0, "its paths return", SLOW, 1)
+        self.wait_state("active")
         self.sh(f"kill {holder}")
 
     def without_multipath(self):

@@ -63,7 +63,7 @@ int act_open_sys(const struct storaged_host *host)
         return -EBADF;
 }
 
-bool act_is_ata_host(int sys, const char *host)
+bool act_is_spared_host(int sys, const char *host)
 {
         (void) sys;
         (void) host;
