@@ -1283,11 +1283,16 @@ int main(void)
                 T(no_half_volume_after_a_kill_during_alloc),
                 T(killed_at_each_named_fault),
         };
+        const char *half = getenv("CONTRACT_HALF"); /* 0 or 1: every second test, for a slow server */
+        struct CMUnitTest chosen[sizeof(tests) / sizeof(tests[0])] = { 0 };
         int r;
 
+        for (size_t i = 0, n = 0; i < sizeof(tests) / sizeof(tests[0]); i++)
+                if (!half || i % 2 == strtoul(half, NULL, 10))
+                        chosen[n++] = tests[i];
         (void) signal(SIGPIPE, SIG_IGN);
         harness_init(&h, getenv("PLUGIN"), getenv("CONTRACT"));
-        r = cmocka_run_group_tests_name("contract", tests, NULL, NULL);
+        r = cmocka_run_group_tests_name("contract", chosen, NULL, NULL);
         harness_deinit(&h);
         return r;
 }

@@ -102,7 +102,7 @@ class ZfsStory(TargetStory):
         def sizes():
             return {row["volid"]: row["size"] for row in self.data("list tank")}
 
-        count = scaled(1000)
+        count = max(100, scaled(300))  # emulated, `zfs list` takes minutes for 1000
         self.server("zfs create -V 1M tank/data/vm-100-disk-0")
         self.server(f"seq {count} | xargs -P8 -I% zfs create -sV 1M -o volmode=none tank/data/vm-900-disk-%")
         begin, middle, end = map(int, self.sh(f"""date +%s%3N; pvesm list tank > /dev/null; date +%s%3N
