@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type zfspool: the volumes and file systems below a dataset of this node. It never imports or changes a pool.
  */
+#include <inttypes.h>
+
 #include "common/work.h"
 #include "zfspool/send.h"
 
@@ -70,11 +72,27 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         return 0;
 }
 
+/* Every node may have a dataset of this name. A separation has to tell them apart. */
+static int identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR)
+{
+        Zfs *z = self;
+        uint64_t guid = 0;
+        int r = zfs_need_active(z, &(struct storaged_status) { 0 }, err)
+                        ?: zfs_get_number(z, z->dataset, "guid", &guid, err);
+
+        (void) spec;
+        if (r < 0)
+                return r;
+        (void) snprintf(ret->kind, sizeof(ret->kind), "zfs-dataset");
+        (void) snprintf(ret->id, sizeof(ret->id), "%" PRIu64, guid);
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", z->dataset);
+        return 0;
+}
+
 static int try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                        struct storaged_identity *ret_identity, STORAGED_ERR)
 {
-        (void) spec, (void) ret_identity; /* never shared */
-        return zfs_try(self, ret, err);
+        return zfs_try(self, ret, err) ?: identify(self, spec, ret_identity, err);
 }
 
 static int path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
@@ -181,6 +199,7 @@ static struct storaged_plugin zfspool_plugin = {
         .start = start,
         .stop = free,
         .try_storage = try_storage,
+        .identify = identify,
         .activate_storage = activate_storage,
         .status = status,
         .health = zfs_health,

@@ -158,6 +158,7 @@ class Cluster(ZfsStory, LabCase):
     def test_a_node_is_separated_onto_its_pool(self):
         self.sh(f"{LEGS}; zpool create -O compression=on tank /dev/mapper/vdb")
         self.sh("pvesm add nfs files --server 10.77.1.253 --export /vm2 --content images")
+        self.sh("pvesm add zfspool early --pool tank; pvesm remove early")  # the other nodes need not have it
         guest = Guest(self, 1, 101, "files", is_file=True, iops=2)
         self.sh("pvesm separate prepare n1 --storage solo --type zfspool --pool tank; pvesm separate move n1; pvesm separate detach n1", 2)
         self.assertEqual(guest.volume(), "solo:vm-101-disk-0")
