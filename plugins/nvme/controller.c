@@ -9,7 +9,6 @@
 #include "common-san/luns.h"
 #include "common/sysfs.h"
 #include "common/text.h"
-#include "common/work.h"
 #include "nvme/probe.h"
 #include "nvme/secrets.h"
 #include "wire/wwid.h"
@@ -17,9 +16,7 @@
 #define FABRICS "/dev/nvme-fabrics"
 #define VALUE_MAX 256
 /* A lost controller reconnects for ever. When all are lost, I/O fails after two minutes. */
-#define PATIENCE_S "120"
-#define TIMEOUTS "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=" PATIENCE_S
-#define SYSFS_MS 10000
+#define TIMEOUTS "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=120"
 
 typedef struct Walk {
         const Target *target;
@@ -249,15 +246,19 @@ static bool has_disks_of(const Target *t, const Session *s, const Session *other
 }
 
 /*
+ * The kernel deletes a controller that is refused, and a disk with its last controller, so new secrets are used before
+ * they are needed. (delayed_removal_secs would keep the disk, but also lets its I/O wait without a limit.)
+ *
  * The new controller comes first, and the old one goes in a later round. The kernel can give a controller new secrets,
  * but deadlocks if the connection fails meanwhile.
  */
-static void renew_secrets(const Target *t, const Offer *o)
+void controller_update(const Target *t, const Session *any, const Offer *o)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         const Session *old = NULL, *new = NULL;
         Secrets secrets;
 
+        (void) any;
         if (secrets_read(t, &secrets, NULL) < 0 || controller_list(t, &sessions) < 0)
                 return;
         VEC_EACH (s, &sessions)
@@ -267,25 +268,6 @@ static void renew_secrets(const Target *t, const Offer *o)
                 (void) create(t, o, TIMEOUTS ",duplicate_connect", NULL);
         else if (old && new->is_live && has_disks_of(t, new, old))
                 (void) controller_delete(t, old, NULL);
-}
-
-/*
- * The kernel deletes a controller that is refused, and a disk with its last controller: guests would lose it for good.
- * So new secrets are used before they are needed, and disks wait for our next controller (since Linux 6.16).
- */
-void controller_update(const Target *t, const Session *s, const Offer *o)
-{
-        AUTO(disks_deinit) Disks disks = { 0 };
-        char path[128];
-
-        if (s->is_ours)
-                (void) controller_list_disks(t, s, &disks);
-        VEC_EACH (d, &disks) {
-                (void) snprintf(path, sizeof(path), "/sys/block/%s/delayed_removal_secs", d->path);
-                if (sysfs_number(AT_FDCWD, path, 1) == 0)
-                        (void) work_write(path, PATIENCE_S, SYSFS_MS, NULL); /* the next update tries again */
-        }
-        renew_secrets(t, o);
 }
 
 int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)

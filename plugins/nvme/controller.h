@@ -8,5 +8,5 @@ int controller_list_disks(const Target *t, const Session *s, Disks *ret);
 int controller_try(const Target *t, const Offer *o, STORAGED_ERR);
 int controller_create(const Target *t, const Offer *o, STORAGED_ERR);
 int controller_delete(const Target *t, const Session *s, STORAGED_ERR);
-void controller_update(const Target *t, const Session *s, const Offer *o);
+void controller_update(const Target *t, const Session *any, const Offer *o);
 int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);

@@ -48,8 +48,10 @@ class ArrayStory(TargetStory):
             n=0; for disk in mapper/small vdc vdd; do
                 mkdir {SUBSYSTEM}/namespaces/$((n += 1)); cd {SUBSYSTEM}/namespaces/$n
                 echo /dev/$disk > device_path; echo {UUID}$n > device_uuid; echo $((n < 3)) > resv_enable; echo 1 > enable
-            done
-            for net in 2 3; do
+            done""")
+
+    def open_ports(self):
+        self.array(f"""for net in 2 3; do
                 mkdir {CONFIG}/ports/$net; cd {CONFIG}/ports/$net
                 echo ipv4 > addr_adrfam; echo tcp > addr_trtype; echo 10.77.$net.{self.SERVER} > addr_traddr; echo 4420 > addr_trsvcid
                 ln -s {SUBSYSTEM} subsystems/
@@ -63,6 +65,7 @@ class ArrayStory(TargetStory):
     def setUp(self):
         if self.on(self.SERVER, f"test -e {SUBSYSTEM}")[0] != 0:
             self.serve()
+            self.open_ports()
             cluster.on_all(node.all_of(self.lab), self.use_stock_udev_rules)
             cluster.on_all(node.all_of(self.lab), lambda n: self.sh(f"""echo {host(n)} > /etc/nvme/hostnqn; echo {UUID}{n} > /etc/nvme/hostid
                                                                        sed -i 's|/dev/mapper/3|/dev/nvme|' /etc/lvm/lvm.conf""", n))
@@ -84,7 +87,7 @@ class Alone(ArrayStory, LabCase):
         wait_until(lambda: not self.controllers(), "no controller", SLOW, 1)
 
     def test_story(self):
-        self.steps(self.authentication, self.outages_under_a_writer)
+        self.steps(self.authentication, self.outages_under_a_writer, self.long_outage)
 
     def authentication(self):
         def add(ours, theirs):
@@ -122,11 +125,19 @@ class Alone(ArrayStory, LabCase):
         node.boot(self.lab, self.SERVER)
         node.wait_ready(self.lab, self.SERVER)
         self.serve()
-        wait_until(lambda: not self.controllers(), "the kernel deletes the controllers that are refused", SLOW, 1)
         self.allow(1, dhchap_key="newer", dhchap_ctrl_key="array")
+        self.open_ports()
         self.wait_state("active")
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
+    def long_outage(self):
+        read = f"dd if={DEVICE} of=/dev/null count=1 iflag=direct 2>&1"
+        node.freeze(self.lab, self.SERVER)
+        self.assertIn("Input/output error", self.on(1, read, timeout=3 * SLOW)[1])
+        node.thaw(self.lab, self.SERVER)
+        self.wait_state("active")
+        self.sh(read)
 
 
 class Cluster(ArrayStory, LabCase):
