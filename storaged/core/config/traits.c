@@ -68,6 +68,11 @@ bool storage_has_sessions(const StorageConfig *s)
         return s && s->type && s->type->has_plugin && type_find_action(s->type, "initiator");
 }
 
+bool storage_has_whole_luns(const StorageConfig *s)
+{
+        return s && s->type && (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);
+}
+
 bool storage_has_chains(const StorageConfig *s)
 {
         return s && (str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") || storage_is_thin(s));

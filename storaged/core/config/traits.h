@@ -38,6 +38,8 @@ bool storage_can_punch_holes(const StorageConfig *s);
 const char *storage_get_qemu_driver(const StorageConfig *s, const char *path);
 /* It logs the node in to a target, whose LUNs other storages may be on. */
 bool storage_has_sessions(const StorageConfig *s);
+/* Its volumes are whole LUNs, named by their WWIDs. */
+bool storage_has_whole_luns(const StorageConfig *s);
 /* Fills in a template of its traits. -ENOENT: the template is NULL, or a property is not set. */
 int storage_expand(const StorageConfig *s, const char *template, char **ret);
 /* Whether `other` has the same data as `s`, or one lies within the other, as far as the definitions show. */

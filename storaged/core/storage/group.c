@@ -164,6 +164,14 @@ int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret)
         return 0;
 }
 
+static bool may_share_luns(const Config *config, const StorageConfig *s)
+{
+        for (size_t i = 0; storage_has_whole_luns(s) && s->is_shared && i < config->n_storages; i++)
+                if (config->storages[i] != s && storage_has_whole_luns(config->storages[i]))
+                        return true;
+        return false;
+}
+
 int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
                        void *userdata)
 {
@@ -173,9 +181,11 @@ int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t
         ClusterLock *lock = NULL;
         int r = group_list_siblings(c, s, &siblings);
 
-        if (r < 0 || siblings.n == 0)
+        if (r < 0 || (siblings.n == 0 && !may_share_luns(c->config, s)))
                 return r;
-        if (str_printf(&name, "storaged-vg-%.100s", storage_get_volume_group(s)) < 0)
+        r = siblings.n > 0 ? str_printf(&name, "storaged-vg-%.100s", storage_get_volume_group(s))
+                           : str_set(&name, "storaged-whole-luns");
+        if (r < 0)
                 return -ENOMEM;
         for (char *plus = strchr(name, '+'); plus; plus = strchr(plus, '+')) /* not allowed in the name of a lock */
                 *plus = '_';

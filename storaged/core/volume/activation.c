@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/lock.h"
+#include "core/config/traits.h"
 #include "core/ha-store/fenceable.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/group.h"
@@ -111,8 +112,7 @@ static int activation_new(VolumeJob *j, Activation **ret, struct storaged_error 
         a->job = j;
         a->given = json_object_get(j->args);
         a->is_forced = json_get_bool(a->given, "force", false);
-        a->takes_lun = j->op == &volume_ops[VOLUME_ACTIVATE] && s && s->type &&
-                       (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);
+        a->takes_lun = j->op == &volume_ops[VOLUME_ACTIVATE] && storage_has_whole_luns(s);
         r = records_name(j->core, j->storage, j->volname, s && s->is_shared, a, err);
         if (r >= 0 && group_list_siblings(j->core, s, &a->siblings) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");

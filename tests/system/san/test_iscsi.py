@@ -7,7 +7,7 @@ import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main
+from harness import DaemonTest, main, run
 
 TARGET = "iqn.2026-01.example:pve"
 
@@ -62,6 +62,15 @@ class Luns(DaemonTest):
     def test_a_lun_has_one_name_for_its_lease(self):
         self.add([1])
         self.cli_refused(self.d.pvesm("activate", "san:0.0.1.scsi-SVENDOR_MODEL_1", check=False), text=volume(1).split(":")[1])
+
+    def test_storages_that_may_offer_one_lun_share_a_lock(self):
+        self.add([1])
+        self.d.pvesm("add", "multipath", "twin", "--content", "images")
+        lock = pathlib.Path(self.root, "etc/pve/priv/lock/storaged-whole-luns")
+        lock.mkdir(parents=True)
+        self.assertEqual(run("timeout", 3, f"{self.d.build}/pvesm", "activate", volume(1), env=self.d.env, check=False).rc, 124)
+        lock.rmdir()
+        self.cli_refused(self.d.pvesm("activate", volume(1), check=False), text="udev has not created")
 
     def test_a_drain_is_refused_before_it_moves_anything(self):
         self.add([1])
