@@ -59,6 +59,8 @@ static void check_content(const Check *c, const char *node, json_object *lun)
                 return;
         if (vg && *vg)
                 add(c, node, "finds volume group \"%s\" on it", vg);
+        else if (str_eq(content, "unknown") && json_get(lun, "content_reason"))
+                add(c, node, "can't be checked: %s", json_get_string(lun, "content_reason"));
         else if (!signature)
                 add(c, node, "finds data on it (%s)", content);
         else if (!c->wipe || !str_eq(c->wipe, signature))

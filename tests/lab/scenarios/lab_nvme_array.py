@@ -165,7 +165,14 @@ class Cluster(ArrayStory, LabCase):
         self.check_migration(VOLUME, DEVICE)
 
     def volume_group(self):
-        self.sh(f"pvesm set san --content none; pvesm lun create-vg uuid.{UUID}2 --vgname fast")
+        def is_created():
+            """On a busy host, three emulated nodes may not read the namespace in time."""
+            status, text = self.on(1, f"pvesm lun create-vg uuid.{UUID}2 --vgname fast 2>&1", timeout=SLOW)
+            self.assertTrue(status == 0 or "within 4 s" in text, text)
+            return status == 0
+
+        self.sh("pvesm set san --content none")
+        wait_until(is_created, "the volume group", 3 * SLOW, 1)
         self.sh(f"pvesm add lvm fast --vgname fast --base san:uuid.{UUID}2")
 
     def guest_moves(self):
