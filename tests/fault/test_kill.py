@@ -32,6 +32,8 @@ def named_steps():
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
     elsewhere += ("ha.manager.",)  # test_failover
     elsewhere += ("migration.",)  # test_guest_migrate_kill
+    elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_guard
+    elsewhere += ("dir.replace.", "dir.activate.before-mount")  # a directory never gets there
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 
