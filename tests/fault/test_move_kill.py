@@ -98,7 +98,7 @@ class Kills(Moving, DaemonTest):
 
     def test_all_steps_are_known(self):
         text = "".join(f.read_text() for f in pathlib.Path(REPO, "storaged/core/move").glob("*.c"))
-        self.assertEqual(set(re.findall(r'fault_point\("move\.([a-z]+)"', text)), {*LIVE, *STOPPED})
+        self.assertEqual(set(re.findall(r'fault_point\("move\.([a-z]+)"', text)), {*LIVE, *STOPPED, "extending"})  # only a thin target is extended
 
     def test_around_the_switch(self):
         for case in ("pending", "daemon"), ("finalized", "daemon"), ("committed", "workers"), ("committed", "node", False):
