@@ -15,7 +15,7 @@
 #include "wire/frame.h"
 #include "wire/json.h"
 
-#define PATIENCE_MSEC 180000 /* no answer for so long fails the test; an emulated server can need a minute */
+#define PATIENCE_MSEC 60000 /* no answer for so long fails the test */
 
 typedef struct Harness {
         const char *plugin, *worker;

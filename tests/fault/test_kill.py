@@ -33,7 +33,7 @@ def named_steps():
     elsewhere += ("ha.manager.",)  # test_failover
     elsewhere += ("migration.",)  # test_guest_migrate_kill
     elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_guard
-    elsewhere += ("dir.replace.", "dir.activate.before-mount")  # a directory never gets there
+    elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
     return sorted(s for s in found if not s.startswith(elsewhere))
 
 

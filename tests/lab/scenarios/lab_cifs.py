@@ -39,7 +39,7 @@ class Alone(CifsCase):
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.library_for_guests, self.kerberos,
                    self.replaced_directory, self.chains, self.open_files_are_replaced, self.interrupted_replacements, self.owner_of_files,
-                   self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
+                   self.interrupted_mount, self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
                    self.contract_suite)
 
     def scan(self):
@@ -135,6 +135,14 @@ class Alone(CifsCase):
         self.assertNotIn("SMB_OPTION_MISSING", self.on(1, "pvesm doctor --output-format json")[1])
         self.sh(f"pvesm free {CHAIN}")
         self.remove()
+
+    def interrupted_mount(self):
+        """The worker dies while it holds the lock of the mount, which the next step needs."""
+        cluster.restart_storaged(self.lab, 1, faults="cifs.activate.before-mount=kill")
+        self.refused(self.ADD, "worker|process")
+        self.assertEqual((self.mounts(), self.sh("ls /etc/pve/priv/storage")), ("", ""))
+        self.assertNotIn("nas", self.sh("cat /etc/pve/storage.cfg"))
+        cluster.restart_storaged(self.lab, 1)
 
     def outages_under_a_writer(self):
         self.sh(f"{self.ADD} --options hard; pvesm alloc nas 100 '' 4M")

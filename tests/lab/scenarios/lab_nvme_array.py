@@ -145,8 +145,8 @@ class Cluster(ArrayStory, LabCase):
     WRITE = f"dd if=/dev/zero of=/dev/disk/by-id/nvme-uuid.{UUID}2 bs=4k seek=262143 count=1 oflag=direct"
 
     def test_story(self):
-        self.steps(self.every_node_is_checked, self.migration, self.not_fenced, self.volume_group, self.add_local_storage, self.guest_moves,
-                   self.fencing, self.separation, self.shared_host_identifier, self.dead_node_is_taken_over)
+        self.steps(self.every_node_is_checked, self.migration, self.not_fenced, self.without_reservations, self.volume_group,
+                   self.add_local_storage, self.guest_moves, self.fencing, self.separation, self.shared_host_identifier, self.dead_node_is_taken_over)
 
     def reservation(self):
         report = json.loads(self.sh(f"nvme resv-report /dev/disk/by-id/nvme-uuid.{UUID}2 --eds --numd 1023 -o json"))
@@ -164,15 +164,13 @@ class Cluster(ArrayStory, LabCase):
     def migration(self):
         self.check_migration(VOLUME, DEVICE)
 
-    def volume_group(self):
-        def is_created():
-            """On a busy host, three emulated nodes may not read the namespace in time."""
-            status, text = self.on(1, f"pvesm lun create-vg uuid.{UUID}2 --vgname fast 2>&1", timeout=SLOW)
-            self.assertTrue(status == 0 or "within 4 s" in text, text)
-            return status == 0
+    def without_reservations(self):
+        self.sh(f"pvesm lun create-vg uuid.{UUID}3 --vgname plain --locking none; pvesm add lvm plain --vgname plain --shared 1")
+        self.refused("pvesm fence n3", "plain: NOT FENCED.*does not support")
+        self.sh("pvesm unfence n3 --force; pvesm remove plain")
 
-        self.sh("pvesm set san --content none")
-        wait_until(is_created, "the volume group", 3 * SLOW, 1)
+    def volume_group(self):
+        self.sh(f"pvesm set san --content none; pvesm lun create-vg uuid.{UUID}2 --vgname fast")
         self.sh(f"pvesm add lvm fast --vgname fast --base san:uuid.{UUID}2")
 
     def guest_moves(self):
