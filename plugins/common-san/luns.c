@@ -13,6 +13,7 @@
 #include "common/use.h"
 #include "wire/json-rows.h"
 
+#define ARRIVAL_USEC (20 * USEC_PER_SEC)
 #define MULTIPATH_MS 5000
 #define POLL_MS 200
 #define SECTOR 512u
@@ -144,10 +145,18 @@ static bool awaits_map(const Disk *d)
 /* After a boot, guests start as soon as there is a session: before the kernel, udev and multipathd are done with it. */
 static void wait_for_volume(const Target *t, STORAGED_VOL)
 {
+        uint64_t end = now_usec() + ARRIVAL_USEC; /* a portal that flaps always has a new session */
+        bool needs_map = false;
         Disk d;
 
-        while (has_new_session(t) && (find_volume(t, vol, &d, NULL) < 0 || access(d.link, F_OK) < 0 || awaits_map(&d)))
+        while (now_usec() < end && has_new_session(t)) {
+                if (find_volume(t, vol, &d, NULL) == 0 && access(d.link, F_OK) == 0) {
+                        needs_map = !disk_has_map(&d) && (needs_map || awaits_map(&d));
+                        if (!needs_map)
+                                return;
+                }
                 (void) poll(NULL, 0, POLL_MS);
+        }
 }
 
 /* --- links */
