@@ -22,7 +22,7 @@ typedef struct NetStoreKind {
         const char *if_failing; /* what to do in the other cases */
         /* Called after `ping`. -EACCES, -ENOENT: the server has refused, which a separation takes as proof. */
         int (*mount)(FileStore *fs, const char *path, STORAGED_ERR);
-        /* If so, a mount that works does not show that the next one will. May be NULL. */
+        /* Whether it logs in with a password, which only a new mount checks. May be NULL. */
         bool (*has_password)(NetStore *n);
 } NetStoreKind;
 

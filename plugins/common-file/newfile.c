@@ -111,7 +111,7 @@ int newfile_name(FileStore *fs, uint32_t vmid, uint32_t format, const char *pref
         char any[TREE_PATH_MAX];
 
         if (layout_image_path(fs, vmid, ".qcow2", any, NULL) == 0)
-                store_restore_image(fs, any); /* or its name would look free */
+                store_restore_image(fs, any); /* or the name of a half-replaced image would look free */
         ret->vmid = vmid;
         ret->format = format;
         return wanted ? take_name(fs, ret, wanted, err) : pick_name(fs, ret, prefix, err);

@@ -89,5 +89,6 @@ const Guest *inventory_find_named(const Inventory *v, const char *name);
 /* Whether the file exists below the root. */
 bool inventory_has_file(const Core *c, const char *name);
 void inventory_end(Core *c);
-/* Appends those of one node, or (NULL) of all, by VMID. They are not running, and their paths are not looked up. */
+/* Appends the guests in the <vmid>.conf files of one node, or (NULL) of all, by VMID. They count as stopped, and their
+ * paths are not looked up. */
 int job_read_configs(Job *j, const char *node, Inventory *ret, struct storaged_error *err);
