@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/storage/group.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -164,12 +165,24 @@ int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret)
         return 0;
 }
 
-static bool may_share_luns(const Config *config, const StorageConfig *s)
+/* Two objects whose names differ only in what a lock's name can't contain share the lock, which is harmless. */
+static int acquire_second(Core *c, const char *kind, const char *object, const char *storage, ClusterLock *held,
+                          uint64_t wait_usec, cluster_lock_fn fn, void *userdata)
 {
-        for (size_t i = 0; storage_has_whole_luns(s) && s->is_shared && i < config->n_storages; i++)
-                if (config->storages[i] != s && storage_has_whole_luns(config->storages[i]))
-                        return true;
-        return false;
+        AUTO(freep) char *name = NULL;
+        ClusterLock *lock = NULL;
+        int r;
+
+        if (str_printf(&name, "storaged-%s-%.100s", kind, object) < 0)
+                return -ENOMEM;
+        for (char *p = name; *p; p++)
+                if (!isalnum((unsigned char) *p) && !strchr("._-", *p))
+                        *p = '_';
+        r = cluster_lock_acquire(c->locks, name, false, storage, now_usec() + wait_usec, fn, userdata, &lock);
+        if (r < 0)
+                return r;
+        cluster_lock_couple(held, lock);
+        return 1;
 }
 
 int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
@@ -177,23 +190,30 @@ int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t
 {
         const StorageConfig *s = config_find(c->config, storage);
         AUTO(strlist_deinit) StrList siblings = STRLIST_INIT;
-        AUTO(freep) char *name = NULL;
-        ClusterLock *lock = NULL;
         int r = group_list_siblings(c, s, &siblings);
 
-        if (r < 0 || (siblings.n == 0 && !may_share_luns(c->config, s)))
+        if (r < 0 || siblings.n == 0)
                 return r;
-        r = siblings.n > 0 ? str_printf(&name, "storaged-vg-%.100s", storage_get_volume_group(s))
-                           : str_set(&name, "storaged-whole-luns");
-        if (r < 0)
+        return acquire_second(c, "vg", storage_get_volume_group(s), storage, held, wait_usec, fn, userdata);
+}
+
+int group_lock_acquire_lun(Core *c, const char *storage, const char *volname, ClusterLock *held, uint64_t wait_usec,
+                           cluster_lock_fn fn, void *userdata)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = config_find(c->config, storage);
+        AUTO(freep) char *volid = NULL;
+        char wwid[WWID_SIZE];
+        const char *name;
+
+        if (!storage_has_whole_luns(s) || !s->is_shared)
+                return 0;
+        if (str_printf(&volid, "%s:%s", storage, volname) < 0)
                 return -ENOMEM;
-        for (char *plus = strchr(name, '+'); plus; plus = strchr(plus, '+')) /* not allowed in the name of a lock */
-                *plus = '_';
-        r = cluster_lock_acquire(c->locks, name, false, storage, now_usec() + wait_usec, fn, userdata, &lock);
-        if (r < 0)
-                return r;
-        cluster_lock_couple(held, lock);
-        return 1;
+        name = wwid_in_volid(volid);
+        if (wwid_read(name, wwid, &ignored) == 0)
+                name = wwid;
+        return acquire_second(c, "lun", name, storage, held, wait_usec, fn, userdata);
 }
 
 /* --- active volumes */

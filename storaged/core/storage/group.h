@@ -19,12 +19,14 @@ extern const Duty group_duty;
 /* Appends the ids of the other storages on its group, if that has no locks and one of them is shared. 0 or -ENOMEM. */
 int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret);
 /*
- * Storages with siblings, and those that may offer the same LUN, need one more lock, as each one's own lock excludes
- * only Proxmox VE and itself. 0: this one doesn't. 1: it was requested and coupled to `held`, the storage's lock, and
- * `fn` is called unless that is released.
+ * Storages with siblings need one more lock, as each one's own lock excludes only Proxmox VE and itself. 0: this one
+ * doesn't. 1: it was requested and coupled to `held`, the storage's lock, and `fn` is called unless that is released.
  */
 int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
                        void *userdata);
+/* The same, to activate a whole LUN, which other storages may offer too. */
+int group_lock_acquire_lun(Core *c, const char *storage, const char *volname, ClusterLock *held, uint64_t wait_usec,
+                           cluster_lock_fn fn, void *userdata);
 
 /*
  * Asks these nodes (NULL ends) what is active of a group. Each answer is an error, or {"active": [{"lv", "open",

@@ -148,7 +148,7 @@ static void load_run(Aside *work)
         for (size_t i = 0; i < a->siblings.n && a->sibling_refusal.code == 0; i++)
                 (void) check_sibling(&work->core->paths, a, a->siblings.items[i], &a->sibling_refusal);
         if (a->takes_lun && a->ticket_path)
-                (void) held_check_lun(work->core, a->volid, activation_here(a), &a->sibling_refusal);
+                (void) held_check_lun(work->core, a->volid, &a->sibling_refusal);
         if (a->result >= 0 && a->ticket_path)
                 a->result = shared_disk_get(&work->core->paths, a->volid, &a->failure);
         a->is_shared_disk = a->ticket_path && a->result > 0;

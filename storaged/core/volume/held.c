@@ -76,7 +76,7 @@ int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storage
 }
 
 typedef struct LunSearch {
-        const char *volid, *here;
+        const char *volid;
         struct storaged_error found;
 } LunSearch;
 
@@ -84,16 +84,17 @@ static int note_same_lun(void *userdata, const char *node, const char *volume)
 {
         LunSearch *s = userdata;
 
-        if (!str_eq(node, s->here) && !str_eq(volume, s->volid) &&
-            wwid_is_same(wwid_in_volid(volume), wwid_in_volid(s->volid)))
-                (void) error_set(&s->found, -EBUSY, "volume '%s' is the same LUN as '%s', which is active on node '%s'",
+        if (!str_eq(volume, s->volid) && wwid_is_same(wwid_in_volid(volume), wwid_in_volid(s->volid)))
+                (void) error_set(&s->found, -EBUSY,
+                                 "volume '%s' is the same LUN as '%s', which is active on node '%s': use that name, or "
+                                 "deactivate it first",
                                  s->volid, volume, node);
         return 0;
 }
 
-int held_check_lun(Core *c, const char *volid, const char *here, struct storaged_error *err)
+int held_check_lun(Core *c, const char *volid, struct storaged_error *err)
 {
-        LunSearch s = { volid, here };
+        LunSearch s = { volid };
         int r = search(c, &(Search) { note_same_lun, &s }, err);
 
         return s.found.code < 0 ? error_set(err, s.found.code, "%s", s.found.text) : r;

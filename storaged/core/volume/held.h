@@ -13,5 +13,6 @@ typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
-/* In a thread. -EBUSY if a node other than `here` holds this whole LUN under another id. */
-int held_check_lun(Core *c, const char *volid, const char *here, struct storaged_error *err);
+/* In a thread. -EBUSY if any node holds this whole LUN under another id. This node counts too, as two leases could
+ * later move to different nodes. */
+int held_check_lun(Core *c, const char *volid, struct storaged_error *err);

@@ -353,6 +353,9 @@ void volume_job_lock_group(VolumeJob *j, void (*then)(VolumeJob *j))
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = j->lock ? group_lock_acquire(j->core, j->storage, j->lock, LOCK_WAIT_USEC, on_group_locked, j) : 0;
 
+        if (r == 0 && j->lock && j->op == &volume_ops[VOLUME_ACTIVATE])
+                r = group_lock_acquire_lun(j->core, j->storage, j->volname, j->lock, LOCK_WAIT_USEC, on_group_locked,
+                                           j);
         j->group_locked = then;
         if (r == 0) {
                 then(j);

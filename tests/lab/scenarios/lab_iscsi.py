@@ -279,7 +279,8 @@ class Cluster(IscsiCase):
         guest.start(1)
         self.refused(f"pvesm activate {VOLUME}", "n1", 2)
         self.sh("pvesm add multipath twin --content images")
-        self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", 2)
+        for n in 1, 2:
+            self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", n)
         self.sh("pvesm remove twin")
         self.refused(f"pvesm deactivate {VOLUME}", "guest")
         self.sh(f"pvesm migrate prepare {VOLUME} --target n2")

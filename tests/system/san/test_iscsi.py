@@ -63,12 +63,15 @@ class Luns(DaemonTest):
         self.add([1])
         self.cli_refused(self.d.pvesm("activate", "san:0.0.1.scsi-SVENDOR_MODEL_1", check=False), text=volume(1).split(":")[1])
 
-    def test_storages_that_may_offer_one_lun_share_a_lock(self):
-        self.add([1])
+    def test_storages_that_offer_one_lun_share_its_lock(self):
+        self.add([1, 2])
         self.d.pvesm("add", "multipath", "twin", "--content", "images")
-        lock = pathlib.Path(self.root, "etc/pve/priv/lock/storaged-whole-luns")
+        lock = pathlib.Path(self.root, f"etc/pve/priv/lock/storaged-lun-36{1:031x}")
         lock.mkdir(parents=True)
-        self.assertEqual(run("timeout", 3, f"{self.d.build}/pvesm", "activate", volume(1), env=self.d.env, check=False).rc, 124)
+        self.cli_refused(self.d.pvesm("activate", volume(2), check=False), text="udev has not created")
+        self.d.pvesm("deactivate", volume(1))
+        for name in volume(1), f"twin:36{1:031x}":
+            self.assertEqual(run("timeout", 3, f"{self.d.build}/pvesm", "activate", name, env=self.d.env, check=False).rc, 124)
         lock.rmdir()
         self.cli_refused(self.d.pvesm("activate", volume(1), check=False), text="udev has not created")
 
