@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Replacing a file. On SMB, a rename onto an open file fails and deletes that file, so it is moved aside first. If the
- * node dies just then, the name is missing, and the old file's temporary name has a hash of the name of the file that
- * belongs there. The rename is then finished, not undone: a running guest may already have written to the new file.
+ * node dies just then, the name is missing, and the old file's temporary name has the hash of the file that belongs
+ * there. The rename is then finished, not undone: a running guest may already have written to the new file.
  */
 #include <errno.h>
 
@@ -10,7 +10,6 @@
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
-#include "common/text.h"
 
 #define ASIDE "old-" /* the hash and a number follow */
 
@@ -21,7 +20,11 @@ static int dir_length(const char *rel)
 
 static unsigned hash_name(const char *name)
 {
-        return text_hash(TEXT_HASH_INIT, name) ?: 1;
+        unsigned hash = 2166136261u;
+
+        while (*name)
+                hash = (hash ^ (unsigned char) *name++) * 16777619u;
+        return hash | 1;
 }
 
 int store_replace(FileStore *fs, const char *from, const char *to)

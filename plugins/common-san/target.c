@@ -19,9 +19,18 @@ bool target_name_is_valid(const char *name)
         return isalnum((unsigned char) name[0]) && strlen(name) < TARGET_NAME_MAX;
 }
 
+/* FNV-1a, including the NUL. */
+static uint32_t hash_add(uint32_t hash, const char *text)
+{
+        do
+                hash = (hash ^ (unsigned char) *text) * 16777619u;
+        while (*text++);
+        return hash;
+}
+
 uint32_t target_hash(const Target *t, const char *text)
 {
-        return text_hash(text_hash(TEXT_HASH_INIT, t->storage), text);
+        return hash_add(hash_add(2166136261u, t->storage), text);
 }
 
 const char *target_get(const Target *t, const char *key)

@@ -122,11 +122,3 @@ int text_write_private(const char *path, const char *text)
 
         return r < 0 ? r : sync_directory(path);
 }
-
-uint32_t text_hash(uint32_t hash, const char *text)
-{
-        do
-                hash = (hash ^ (unsigned char) *text) * 16777619u;
-        while (*text++);
-        return hash;
-}

@@ -2,7 +2,6 @@
 #pragma once
 /* Small text files of the node, which are read and replaced as a whole. */
 #include <stddef.h>
-#include <stdint.h>
 
 /*
  * Free *ret; it is NULL if the file doesn't exist. -EFBIG: more than `max` bytes; -EISDIR; -EINVAL: not a regular file.
@@ -12,7 +11,3 @@ int text_read(const char *path, size_t max, char **ret);
 int text_write(const char *path, const char *text);
 /* Replaces it with mode 0600, the only one that the cluster directory allows below priv. */
 int text_write_private(const char *path, const char *text);
-
-#define TEXT_HASH_INIT 2166136261u
-/* Adds the text and its NUL to an FNV-1a hash. Names of files contain the result, so it must never change. */
-uint32_t text_hash(uint32_t hash, const char *text);
