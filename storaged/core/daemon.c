@@ -132,14 +132,19 @@ static const Duty *const duties[] = {
 
 /* --- plugins */
 
-static int describe(Core *c, const char *worker_path, const char *plugin_path, struct storaged_error *err)
+/* Appends one description for each of the `n` plugins. */
+static int describe(const char *worker_path, char *const *paths, size_t n, StrList *ret, struct storaged_error *err)
 {
-        const char *argv[] = { worker_path, "--describe", plugin_path, NULL };
+        AUTO(freep) const char **argv = calloc(n + 3, sizeof(*argv));
         ProcSpec spec = PROC_SPEC_INIT;
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        AUTO_JSON *description = NULL;
         int r;
 
+        if (!argv)
+                return error_set(err, -ENOMEM, "out of memory");
+        argv[0] = worker_path;
+        argv[1] = "--describe";
+        (void) memcpy(argv + 2, paths, n * sizeof(*argv));
         spec.argv = argv;
         spec.deadline_ms = DESCRIBE_TIMEOUT_MS;
         r = proc_run(&spec, &result, err);
@@ -148,11 +153,26 @@ static int describe(Core *c, const char *worker_path, const char *plugin_path, s
         if (result.status != 0)
                 return error_set(err, -EINVAL, "%s",
                                  result.last_error[0] ? result.last_error : "it exited without a message");
-        r = json_parse(result.out, result.out_len, &description);
+        if (result.out && strlist_split(ret, result.out, "\n") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return ret->n == n ? 0 : error_set(err, -EINVAL, "its description is not valid JSON");
+}
+
+/* If `text`, its description, is NULL, the plugin is asked in a process of its own. */
+static int add_plugin(Core *c, const char *worker_path, char *path, const char *text, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList own = STRLIST_INIT;
+        AUTO_JSON *description = NULL;
+        int r = text ? 0 : describe(worker_path, &path, 1, &own, err);
+
+        if (r < 0)
+                return r;
+        text = text ?: own.items[0];
+        r = json_parse(text, strlen(text), &description);
         if (r < 0)
                 return error_set(err, r, "its description is not valid JSON");
-        r = schema_add_plugin(c->schema, plugin_path, description, err);
-        return r < 0 ? r : worker_pool_learn(c->workers, plugin_path, description);
+        r = schema_add_plugin(c->schema, path, description, err);
+        return r < 0 ? r : worker_pool_learn(c->workers, path, description);
 }
 
 static int is_plugin(const struct dirent *d)
@@ -160,31 +180,46 @@ static int is_plugin(const struct dirent *d)
         return d->d_name[0] != '.' && str_ends_with(d->d_name, ".so");
 }
 
-/* A plugin that can't be used is reported and ignored. */
-static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *err)
+static int list_plugins(const char *dir, StrList *ret, struct storaged_error *err)
 {
         struct dirent **entries = NULL;
-        int n;
-
-        n = schema_set_plugin_dir(c->schema, o->plugin_dir);
-        if (n < 0)
-                return error_set(err, n, "out of memory");
-        n = scandir(o->plugin_dir, &entries, is_plugin, alphasort);
+        int r = 0, n = scandir(dir, &entries, is_plugin, alphasort);
 
         if (n < 0)
-                return error_set(err, -errno, "can't read the plugin directory %s: %m", o->plugin_dir);
+                return error_set(err, -errno, "can't read the plugin directory %s: %m", dir);
         for (int i = 0; i < n; i++) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
                 AUTO(freep) char *path = NULL;
 
-                if (str_printf(&path, "%s/%s", o->plugin_dir, entries[i]->d_name) >= 0 &&
-                    describe(c, o->worker_path, path, &why) < 0)
-                        log_error("plugin %s can't be used: %s", path, why.text);
-                else
-                        log_debug("plugin %s", path);
+                if (str_printf(&path, "%s/%s", dir, entries[i]->d_name) < 0 || strlist_adds(ret, path) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
                 free(entries[i]);
         }
         free(entries);
+        return r;
+}
+
+/* One process describes all plugins. If that fails, each is tried alone, and those that can't be used are ignored. */
+static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT, texts = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        bool has_all;
+        int r = schema_set_plugin_dir(c->schema, o->plugin_dir);
+
+        if (r < 0)
+                return error_set(err, r, "out of memory");
+        r = list_plugins(o->plugin_dir, &paths, err);
+        if (r < 0 || paths.n == 0)
+                return r;
+        has_all = describe(o->worker_path, paths.items, paths.n, &texts, &ignored) >= 0;
+        for (size_t i = 0; i < paths.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (add_plugin(c, o->worker_path, paths.items[i], has_all ? texts.items[i] : NULL, &why) < 0)
+                        log_error("plugin %s can't be used: %s", paths.items[i], why.text);
+                else
+                        log_debug("plugin %s", paths.items[i]);
+        }
         return 0;
 }
 

@@ -272,15 +272,13 @@ static int worker_run(const char *plugin, int plugin_fd, int socket, int log_lev
         return w.result;
 }
 
-static int describe_run(const char *path)
+static int describe_file(const char *path)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(plugin_freep) Plugin *p = NULL;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        int r = limit_powers(DESCRIBE_CAPABILITIES, &err);
+        int r = plugin_load(path, -EBADF, &p, &err);
 
-        if (r >= 0)
-                r = plugin_load(path, -EBADF, &p, &err);
         if (r < 0) {
                 (void) fprintf(stderr, "storaged-worker: %s\n", err.text[0] ? err.text : strerror(-r));
                 return EXIT_FAILURE;
@@ -294,11 +292,27 @@ static int describe_run(const char *path)
         return EXIT_SUCCESS;
 }
 
+/* Prints a line for each plugin, and stops at the first that is unusable. */
+static int describe_run(const char *first, char **others)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int status, r = limit_powers(DESCRIBE_CAPABILITIES, &err);
+
+        if (r < 0) {
+                (void) fprintf(stderr, "storaged-worker: %s\n", err.text[0] ? err.text : strerror(-r));
+                return EXIT_FAILURE;
+        }
+        status = describe_file(first);
+        while (status == EXIT_SUCCESS && *others)
+                status = describe_file(*others++);
+        return status;
+}
+
 static int usage(void)
 {
         (void) fprintf(stderr, "Usage: storaged-worker --plugin FILE --fd N [--plugin-fd N] [--log-level N] "
                                "[--capabilities \"CAP_…\"]\n"
-                               "       storaged-worker --describe FILE\n"
+                               "       storaged-worker --describe FILE...\n"
                                "FILE is the absolute path of a plugin. storaged starts the first form itself.\n");
         return 2;
 }
@@ -338,10 +352,10 @@ int main(int argc, char **argv)
                 if (r < 0)
                         return usage();
         }
-        if (optind != argc || (describe ? plugin != NULL : !plugin || fd > INT_MAX) || log_level > 7)
+        if ((describe ? plugin != NULL : optind != argc || !plugin || fd > INT_MAX) || log_level > 7)
                 return usage();
         if (describe)
-                return describe_run(describe);
+                return describe_run(describe, argv + optind);
         return worker_run(plugin, plugin_fd > INT_MAX ? -EBADF : (int) plugin_fd, (int) fd, (int) log_level,
                           capabilities);
 }

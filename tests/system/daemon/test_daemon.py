@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The daemon as a citizen: readiness, watchdog, clean stop, silence when idle, its files and their modes."""
+import glob
 import os
 import re
+import shutil
 import signal
 import socket
 import stat
@@ -78,6 +80,23 @@ class Citizen(DaemonTest):
         r = run(worker, "--describe", "/nonexistent.so", check=False)
         self.assertEqual(r.rc, 1)
         self.assertIn("/nonexistent.so", r.err)
+
+    def test_plugins_say_the_same_together_as_alone(self):
+        worker, plugins = os.path.join(BUILD, "storaged-worker"), sorted(glob.glob(BUILD + "/plugins/*.so"))
+        self.assertEqual(run(worker, "--describe", *plugins).out, "".join(run(worker, "--describe", plugin).out for plugin in plugins))
+
+    def test_a_broken_plugin_costs_only_its_type(self):
+        folder = os.path.join(self.tmp, "plugins")
+        os.mkdir(folder)
+        for name in ("dir", "nfs"):
+            shutil.copy(f"{BUILD}/plugins/{name}.so", folder)
+        for fault in ("", "raise(SIGKILL)", "exit(0)", 'puts("hello"); exit(0)'):
+            source = f"#include <signal.h>\n#include <stdio.h>\n#include <stdlib.h>\n__attribute__((constructor)) void f(void) {{ {fault}; }}"
+            run("cc", "-shared", "-fPIC", "-o", folder + "/faulty.so", "-xc", "-", stdin=source.encode())
+            self.d.stop()
+            d = self.start_daemon(args=["--plugin-dir", folder])
+            self.assertEqual({t["type"] for t in d.get("/schema")["types"] if t["plugin"]}, {"dir", "nfs"}, fault)
+            self.assertEqual(set(re.findall(r"(\w+)\.so can't be used", d.log)), {"faulty"}, fault)
 
     def test_no_descriptor_is_left_to_children(self):
         self.d.add_dir("st")
