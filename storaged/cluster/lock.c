@@ -251,16 +251,22 @@ bool cluster_lock_is_held(const ClusterLock *lock)
 int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_error *err)
 {
         const LockQueue *q = lock ? lock->queue : NULL;
+        uint64_t end = UINT64_MAX;
         Fence p = { 0 };
-        int r;
 
-        if (lock && (!q || q->holder != lock))
-                return error_set(err, -ESTALE, "the lock is not held any more");
-        r = q ? lock_queue_check_known(q, err) : 0;
-        if (r < 0)
-                return r;
+        for (const ClusterLock *l = lock; l; l = l->second) {
+                int r;
+
+                if (!l->queue || l->queue->holder != l)
+                        return error_set(err, -ESTALE, "the lock is not held any more");
+                r = lock_queue_check_known(l->queue, err);
+                if (r < 0)
+                        return r;
+                if (lock_queue_get_end_usec(l->queue) < end)
+                        end = lock_queue_get_end_usec(l->queue);
+        }
         if (q && !q->is_local) {
-                p = (Fence) { strdup(q->dir.path), q->id, lock_queue_get_end_usec(q) };
+                p = (Fence) { strdup(q->dir.path), q->id, end };
                 if (!p.path)
                         return error_set(err, -ENOMEM, "out of memory");
         }

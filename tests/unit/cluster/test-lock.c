@@ -822,6 +822,27 @@ static void expired_holder_cannot_commit(void **state)
         assert_int_equal(cluster_lock_check(b.lock, &err), 0);
 }
 
+static void fence_ends_with_either_coupled_lock(void **state)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(fence_deinit) Fence of_second = { 0 }, of_both = { 0 };
+        Fixture *f = *state;
+        Request first = { 0 }, second = { 0 };
+
+        assert_int_equal(cluster_lock_acquire(f->a, "storaged-vg-x", false, "x", now_usec() + PATIENCE_USEC, on_lock,
+                                              &second, &second.handle),
+                         0);
+        run_until(f, &second, PATIENCE_USEC);
+        ask(f->a, false, PATIENCE_USEC, &first);
+        run_until(f, &first, PATIENCE_USEC);
+        cluster_lock_couple(first.lock, second.lock);
+        assert_int_equal(cluster_lock_prove(second.lock, &of_second, &err), 0);
+        assert_int_equal(cluster_lock_prove(first.lock, &of_both, &err), 0);
+        assert_string_equal(of_both.path, f->dir);
+        assert_int_equal(of_both.ends_usec, of_second.ends_usec);
+        (void) cluster_lock_release(first.lock);
+}
+
 static void json_shows_holder_and_waiters(void **state)
 {
         Fixture *f = *state;
@@ -884,6 +905,7 @@ int main(void)
                 TEST(same_behaviour_in_a_thread),
                 TEST(a_file_system_that_hangs_keeps_nobody_waiting),
                 TEST(expired_holder_cannot_commit),
+                TEST(fence_ends_with_either_coupled_lock),
                 TEST(json_shows_holder_and_waiters),
         };
 
