@@ -15,10 +15,12 @@ comma := ,
 SAN := $(if $(filter 1,$(ASAN)),-fsanitize=address$(comma)undefined -fno-omit-frame-pointer -U_FORTIFY_SOURCE)
 # With sanitizers, -O2 takes more than twice as long to compile, and removes accesses that they would have checked.
 OPT ?= $(if $(SAN),-Og,-O2)
+# The sanitizers' reports need only line numbers, which saves a quarter of the time. For a debugger, build with DEBUG_INFO=-g.
+DEBUG_INFO ?= $(if $(SAN),-g1,-g)
 # The one place of the version is the first line of debian/changelog.
 VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include
-CFLAGS_OURS := -std=gnu17 $(OPT) -g $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
+CFLAGS_OURS := -std=gnu17 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
 
 PKG := pkg-config
