@@ -14,7 +14,7 @@ struct Activation {
         Lease lease, before;                    /* `before`: as the record was read */
         Ticket ticket;
         StrList siblings; /* other storages on its volume group, under whose ids it may have a lease, too */
-        struct storaged_error sibling_refusal; /* with a code: such a lease is in the way */
+        struct storaged_error sibling_refusal; /* with a code: another node has such a lease */
         char *mark_path;
         Mark mark;
         json_object *given;         /* the caller's arguments; those of the job are the plugin's */

@@ -137,16 +137,7 @@ static int check_sibling(const Paths *p, const Activation *a, const char *storag
             lease_path(p, storage, a->job->volname, false, &path) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = lease_load(path, volid, lease, err);
-        if (r < 0 || !lease_is_held(lease))
-                return r;
-        if (!lease_holds(lease, activation_here(a)))
-                return lease_refuse(lease, err);
-        if (a->job->op != &volume_ops[VOLUME_ACTIVATE])
-                return 0;
-        /* Two leases of one node could later move to different nodes. */
-        return error_set(err, -EBUSY,
-                         "volume '%s' is active on this node as '%s': use that name, or deactivate it first", a->volid,
-                         volid);
+        return r < 0 || !lease_is_held(lease) || lease_holds(lease, activation_here(a)) ? r : lease_refuse(lease, err);
 }
 
 static void load_run(Aside *work)

@@ -248,10 +248,6 @@ class OneNode(Disks, DaemonTest):
             json.dump({"volume": "too:vm-100-disk-0", "node": "other", "mode": "exclusive", "since": 1, "generation": 1}, f)
         for command in (("activate",), ("free",), ("resize", "8M")):
             self.assertIn("active on node 'other'", self.d.pvesm(command[0], "ibm:vm-100-disk-0", *command[1:], check=False).err)
-        with open(priv + "/storaged/leases/too/vm-100-disk-0", "w", encoding="ascii") as f:
-            json.dump({"volume": "too:vm-100-disk-0", "node": self.d.node, "mode": "exclusive", "since": 1, "generation": 2}, f)
-        self.assertIn("active on this node as 'too:vm-100-disk-0'", self.d.pvesm("activate", "ibm:vm-100-disk-0", check=False).err)
-        wait_until(lambda: os.listdir(priv + "/lock") == [], "both locks are released")
 
         os.mkdir(priv + "/lock/storaged-vg-ibm")  # as another node that works through the other storage
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
