@@ -312,11 +312,16 @@ class ThreeNodes(InstallCase):
         return guest
 
     def power_cut_of_all(self):
-        """While the guest writes on node 2."""
+        """While the guest writes on node 2. Node 1 has the target that Proxmox VE's guests wait for."""
+        self.sh("echo [Unit] > /etc/systemd/system/pve-storage.target; systemctl add-wants multi-user.target pve-storage.target")
         self.everywhere("sync")  # what the lab has set up by hand
         cluster.on_all((1, 2, 3), lambda n: node.power_cut(self.lab, n))
         cluster.on_all((1, 2, 3), lambda n: cluster.boot(self.lab, n))
         self.guest_resumes()
+        self.assertRegex(self.sh("journalctl -b -o cat _PID=1"),
+                         r"(?s)Started storaged\.service.*Starting storaged-sessions.*Finished storaged-sessions.*Reached target pve-storage")
+        self.sh("systemctl restart storaged-sessions")
+        self.assertEqual(re.findall(r"status=(\d+)", self.unit("storaged-sessions", "ExecStart")), ["0", "0"])
 
     def guest_resumes(self):
         for n in 1, 2, 3:
