@@ -51,14 +51,37 @@ class Contract(unittest.TestCase):
     def test_no_image_leads_out_of_its_volume(self):
         self.assertIn("      headers: ok\n", self.kernel("headers"))
 
-    def test_stories_on_one_node(self):
-        """The chain of snapshots, the host's LVM kept out of guests' disks and its hints not trusted; in soak also the group's lock, lost
-        storage, crashes, sizes, thin volumes, removal with zeroing, many volumes."""
-        boots = ("guard hints", "chain", "locks", "lost", "crash", "resize", "thin", "zeroing", "bench")  # each has its deadline
-        for stories in boots[:None if SCALE >= 1 else 2]:
-            told = self.kernel(f"{stories} --volumes {scaled(1000)}{' --all' if SCALE >= 1 else ''}")
-            for story in stories.split():
-                self.assertIn(f"      {story}: ok\n", told)
+    def stories(self, names):
+        told = self.kernel(f"{names} --volumes {scaled(1000)}{' --all' if SCALE >= 1 else ''}")
+        for story in names.split():
+            self.assertIn(f"      {story}: ok\n", told)
+
+    def test_lvm_of_the_host(self):
+        self.stories("guard hints")
+
+    def test_chain_of_snapshots(self):
+        self.stories("chain")
+
+    def test_lock_of_the_group(self):
+        self.stories("locks")
+
+    def test_lost_storage(self):
+        self.stories("lost")
+
+    def test_crashes(self):
+        self.stories("crash")
+
+    def test_resize(self):
+        self.stories("resize")
+
+    def test_thin_volumes(self):
+        self.stories("thin")
+
+    def test_zeroing(self):
+        self.stories("zeroing")
+
+    def test_many_volumes(self):
+        self.stories("bench")
 
 
 if __name__ == "__main__":

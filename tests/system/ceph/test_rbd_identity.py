@@ -12,7 +12,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import PRELUDE, SCALE, Lab, ceph
+from ceph import PRELUDE, Lab, ceph
 from cluster import ClusterTest, Node, cluster_is_possible
 from harness import REPO, main, run, wait_until
 
@@ -125,8 +125,7 @@ class TwoClusters(ClusterTest):
             self.assertIn("nothing was changed", r.err)
             with open(self.keyring, encoding="utf-8") as given, open(f"{self.shared}/priv/ceph/vms.keyring", encoding="utf-8") as kept:
                 self.assertEqual(kept.read(), given.read())
-        if SCALE >= 1:
-            self.joins_again(n1, n2)
+        self.joins_again(n1, n2)
 
     def joins_again(self, n1, n2):
         """It is looked at then, without that anybody asks."""

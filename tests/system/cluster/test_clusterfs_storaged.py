@@ -19,7 +19,6 @@ MEASURES = 6  # windows of silence that are tried for: what joining nodes tell e
 SOON = 10.0  # a second is promised, on a machine without other work; what it took is told
 AT_ONCE = 0.5
 BOUND = 0.1  # of a refusal without quorum: of 99 of 100; the longest is told
-SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # `make soak` has 1
 
 
 def percentile(seconds, share):
@@ -216,13 +215,12 @@ class OnClusterfs(Stories):
         self.addCleanup(n3.fs.send_signal, signal.SIGCONT)
         self.frozen_before_the_write(n3, "POST", "/nodes/n3/storage/pool/activate", {"volume": volid})
         self.assertEqual(self.holders(n1, volid), [("n3", 1)])
-        if SCALE >= 1:
-            self.frozen_before_the_write(n3, "POST", "/cluster/migrate", {"op": "prepare", "volume": volid, "target": "n1"})
-            self.frozen_before_the_write(n3, "PUT", "/storage/pool", {"content": "images,iso"})
-            n3.fs.send_signal(signal.SIGSTOP)
-            took, r = timed(lambda: n3.d.request("PUT", "/storage/pool", {"content": "iso"}))
-            self.tell(f"the first write after {took * 1000:.0f} ms: {self.refused(r, (500, 504)).message}")
-            n3.fs.send_signal(signal.SIGCONT)
+        self.frozen_before_the_write(n3, "POST", "/cluster/migrate", {"op": "prepare", "volume": volid, "target": "n1"})
+        self.frozen_before_the_write(n3, "PUT", "/storage/pool", {"content": "images,iso"})
+        n3.fs.send_signal(signal.SIGSTOP)
+        took, r = timed(lambda: n3.d.request("PUT", "/storage/pool", {"content": "iso"}))
+        self.tell(f"the first write after {took * 1000:.0f} ms: {self.refused(r, (500, 504)).message}")
+        n3.fs.send_signal(signal.SIGCONT)
         self.frozen_in_general(n3)
         self.started_while_it_is_frozen(n3)
         n3.fs.send_signal(signal.SIGCONT)
@@ -272,9 +270,7 @@ class OnClusterfs(Stories):
 
     def frozen_in_general(self, node):
         """Status and list for a while, until the silence of clusterfs is long enough to be told; beside them what reads much of it."""
-        reading = [("POST", "/cluster/migrate", {"op": "prepare", "vmid": 100, "target": "n1"})]
-        if SCALE >= 1:
-            reading.append(("GET", f"/nodes/{node.name}/doctor", None))
+        reading = [("POST", "/cluster/migrate", {"op": "prepare", "vmid": 100, "target": "n1"}), ("GET", f"/nodes/{node.name}/doctor", None)]
         node.fs.send_signal(signal.SIGSTOP)
         wait_until(lambda: is_stopped(node.fs.pid), "clusterfs stands still", 30, 0.01)
         yard, seconds, begun = self.yard(), [], time.monotonic()
@@ -436,11 +432,10 @@ class QuorumDevice(Stories):
         volid = n1.d.alloc("pool", 101)
         n1.wait_unlocked()
 
-        if SCALE >= 1:
-            self.witness.server.send_signal(signal.SIGSTOP)
-            wait_until(lambda: not n1.quorate() and not n1.is_writable(), "a device that says nothing has no vote", 60)
-            self.witness.server.send_signal(signal.SIGCONT)
-            wait_until(lambda: n1.quorate() and n1.is_writable(), "it says something again", 60)
+        self.witness.server.send_signal(signal.SIGSTOP)
+        wait_until(lambda: not n1.quorate() and not n1.is_writable(), "a device that says nothing has no vote", 60)
+        self.witness.server.send_signal(signal.SIGCONT)
+        wait_until(lambda: n1.quorate() and n1.is_writable(), "it says something again", 60)
         self.witness.kill()
         lost = time.monotonic()
         wait_until(lambda: not n1.quorate() and not n1.is_writable(), "n1 alone is no quorum", 60)
