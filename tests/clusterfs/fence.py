@@ -94,6 +94,7 @@ def add_one(top, name, mark):
 
 def main():
     top, name = sys.argv[1:]
+    random.seed(os.environ.get("SEED", "1"))
     count = 0
     while not select.select([sys.stdin], [], [], 0)[0]:
         count += 1

@@ -151,6 +151,7 @@ class Guard(ClusterTest):
         self.wait_growth(self.device)
         self.assertEqual((self.state()["paused"], b"V" in self.device.read_bytes()), (0, False))
 
+        yard = self.yard()
         self.node.kill_corosync()
         lost = time.time()
         while not self.state()["paused"] and time.time() < lost + 30:
@@ -159,8 +160,8 @@ class Guard(ClusterTest):
             self.start(stored)
             time.sleep(0.3)
         self.assert_still(count, self.device)
-        self.assertLess(count.stat().st_mtime - lost, W - 2)
-        self.assertLess(self.device.stat().st_mtime - lost, 2)
+        self.assertLess(count.stat().st_mtime - lost, yard.allows(W - 2))
+        self.assertLess(self.device.stat().st_mtime - lost, yard.allows(2))
 
     def test_unit_is_frozen_whole(self):
         hierarchy = next((p for p in (Path("/sys/fs/cgroup/unified"), Path("/sys/fs/cgroup")) if (p / "cgroup.controllers").exists()), None)

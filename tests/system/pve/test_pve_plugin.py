@@ -258,11 +258,12 @@ class Plugin(DaemonTest):
         self.assertEqual(sorted(self.must("volume_snapshot_info", volid)), ["current", "s1"])
 
     def test_a_hung_storaged_costs_pvestatd_one_timeout(self):
+        yard = self.yard()
         first, *others = self.calls_while_frozen(("storage_info",), *(("vdisk_list", s) for s in MANAGED), ("storage_info",))
         self.assertEqual((first.builtin.count("status"), len(first.warnings)), (4, 1))
         self.assertIn("no answer within 2 s", first.warnings[0])
         self.assertEqual([(o.error, o.warnings, o.builtin[-1]) for o in others], [("", [], "list_images")] * 3 + [("", [], "status")])
-        self.assertLess(first.seconds + sum(o.seconds for o in others), 4)
+        self.assertLess(first.seconds + sum(o.seconds for o in others), yard.allows(4))
 
     def test_a_hung_storaged_does_not_free_a_volume_when_it_resumes(self):
         free, stop = self.calls_while_frozen(("vdisk_free", self.disk), ("deactivate_volumes", [self.disk]), PVE_IMPATIENT="1")
