@@ -10,16 +10,16 @@ from pathlib import Path
 TABLE = Path("tests/parts")
 ALWAYS = "always"
 ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
-NEEDS = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd", "release", "web", "clients", "valgrind", "libfuzzer",
-         "debian", "lintian", "alone", "once"}
+IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
+NEEDS = IMAGES | {"release", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",
     "layers": "make check-layers",
     "libfuzzer": "make check-libfuzzer",
-    "lint/c": "tools/lint --new c",
-    "lint/scripts": "tools/lint --new scripts",
-    "lint/web": "tools/lint --new web",
+    "lint/c": "tools/lint c",
+    "lint/scripts": "tools/lint scripts",
+    "lint/web": "tools/lint web",
     "other-debian": "make in-other-debian",
     "table": "tests/run --verify",
     "unit-optimized": "make check-unit",
@@ -139,13 +139,34 @@ def sources(part: Part) -> set[str]:
     return found
 
 
+@functools.cache
+def files_used_by(path: str) -> frozenset[str]:
+    """The headers of tests that it includes, and the programs of tests/lib that it names."""
+    text = Path(path).read_text()
+    paths = [f"{folder}/{name}" for name in re.findall(r'^#include "(.*)"', text, re.M) for folder in (".", os.path.dirname(path))]
+    paths += [f"tests/lib/{name}" for name in set(re.findall(r'["/]([\w.-]+)(?=[" ])', text))]
+    return frozenset(path for path in (os.path.normpath(p) for p in paths) if path.startswith("tests/") and os.path.isfile(path))
+
+
+def inputs(part: Part) -> tuple[str, ...]:
+    """Beginnings of the paths below tests/ that it depends on."""
+    found, todo = set(), sources(part)
+    while todo:
+        found |= todo
+        todo = {used for path in todo for used in files_used_by(path)} - found
+    if part.name.startswith("fuzz/"):
+        found.add(f"tests/fuzz/corpus/{part.name.removeprefix('fuzz/fuzz-')}/")
+    return (*found, *(f"tests/lab/{need}" for need in part.needs & IMAGES))
+
+
 def closeness(part: Part, changed: list[str]) -> int:
     """0 if the part covers none of these files. The more narrowly it names one, the higher."""
     if part.source in changed:
         return 100
     depths = [cover.strip("/").count("/") + 1 + (not path.startswith(cover)) for cover in part.covers for path in changed
               if path.startswith((cover, "storaged/" + cover))]
-    return max(depths, default=int(not sources(part).isdisjoint(changed)))
+    used = inputs(part)
+    return max(depths, default=int(any(path.startswith(used) for path in changed)))
 
 
 def tier_title(tier: str) -> str:

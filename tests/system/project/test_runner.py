@@ -114,6 +114,13 @@ class Project(DaemonTest):
         self.assertEqual((self.ran("commit"), self.ran("changed")), ({QUICK}, set()))
         self.assertEqual(self.ran("commit", "--base", "HEAD~"), {QUICK, HEAVY})
 
+    def test_a_changed_helper_runs_the_tests_that_use_it(self):
+        self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/server"\n')
+        self.write("tests/lib/server", 'exec "$lib/story.py"\n')
+        self.commit("second")
+        self.write("tests/lib/story.py", "")
+        self.assertEqual(self.ran("commit"), {QUICK})
+
     def test_costs_are_recorded_with_those_of_daemons(self):
         self.write("build/quick", "import time\nread, write = os.pipe()\n"
                                   "if not os.fork():\n"
