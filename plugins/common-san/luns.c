@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/proc.h"
+#include "common-san/attempt.h"
 #include "common-san/dirs.h"
 #include "common/stream.h"
 #include "common/sysfs.h"
@@ -18,6 +19,8 @@
 #define POLL_MS 200
 #define SECTOR 512u
 #define RELINK_USEC (5 * USEC_PER_SEC)
+#define LINK_WAIT_USEC (500 * USEC_PER_MSEC)
+#define LINK_POLL_MS 2
 
 const struct storaged_feature_row luns_features[] = {
         { .format = "raw", .current = STORAGED_FEATURE_COPY, .exports = "raw+size", .snapshot_method = "storage" },
@@ -174,19 +177,37 @@ int luns_make_link(const Target *t, const Disk *d)
         return r ?: symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
 
-void luns_keep_links(Target *t)
+static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
-        uint64_t stamp;
+        int r = read_volumes(t, &disks, err);
 
-        (void) luns_list_stamp(t, &stamp, NULL);
-        if (t->lun_owner || str_eq(target_get(t, "content"), "none") || stamp == t->linked_stamp ||
-            now_usec() < t->linked_usec + RELINK_USEC || read_volumes(t, &disks, NULL) < 0)
+        (void) unused;
+        for (size_t i = 0; r >= 0 && i < disks.n; i++)
+                (void) luns_make_link(t, &disks.items[i]); /* luns_activate() reports a failure */
+        return r;
+}
+
+/* In a process of its own: reading thousands of paths can take longer than `status` may. */
+void luns_keep_links(Target *t)
+{
+        static const Portal name = { .text = "@links" }; /* of the attempt; no portal can have it */
+        uint64_t stamp, now = now_usec();
+        Attempt last;
+
+        if (t->lun_owner || str_eq(target_get(t, "content"), "none") || now < t->linked_usec + RELINK_USEC)
                 return;
-        VEC_EACH (d, &disks)
-                (void) luns_make_link(t, d); /* luns_activate() reports a failure */
+        (void) luns_list_stamp(t, &stamp, NULL);
+        attempt_read(t, &name, &last);
+        if (last.is_running || (stamp == t->linked_stamp && last.code == 0 && last.end_usec >= t->linked_usec) ||
+            attempt_begin(t, &name, make_links, NULL) < 0)
+                return;
         t->linked_stamp = stamp;
-        t->linked_usec = now_usec();
+        t->linked_usec = now;
+        do {
+                (void) poll(NULL, 0, LINK_POLL_MS);
+                attempt_read(t, &name, &last);
+        } while (last.is_running && now_usec() < now + LINK_WAIT_USEC);
 }
 
 /* --- who uses them */

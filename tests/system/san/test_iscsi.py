@@ -7,7 +7,7 @@ import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, main, run
+from harness import DaemonTest, main, run, wait_until
 
 TARGET = "iqn.2026-01.example:pve"
 
@@ -51,6 +51,18 @@ class Luns(DaemonTest):
         self.add(range(1000))
         self.plant(2, TARGET, range(1000))
         self.assertEqual(self.listed(), sorted(map(volume, range(1000))))
+
+    def test_status_does_not_wait_for_the_luns_to_be_read(self):
+        """A pipe stands for thousands of paths on a busy node."""
+        self.put("etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2026-01.example:n1")
+        portal, size = self.plant(1, TARGET, [1]), pathlib.Path(self.root, "sys/block/sd1x1/size")
+        size.unlink()
+        os.mkfifo(size)
+        with open(size, "r+b", buffering=0):
+            self.d.pvesm("add", "iscsi", "san", "--portal", portal, "--target", TARGET)
+            self.d.settled("san", "active")
+            size.unlink()
+        wait_until(pathlib.Path(self.root, "dev/storaged/iscsi", volume(1).replace(":", "/")).is_symlink, "the LUN has its link")
 
     def test_names_of_targets_are_compared_whole_and_without_case(self):
         self.add([1])
