@@ -447,6 +447,8 @@ def what_broke(lab, name):
     that its console tells where it was (docs/lab.md).
     """
     m = machine(lab, name)
+    if not os.path.exists(m.console):  # this lab does without it
+        return []
     if m.is_running():
         with contextlib.suppress(agent.AgentError):
             return m.must(BROKEN, timeout=90, connect_timeout=60).splitlines()

@@ -33,7 +33,7 @@ class Nvme(TargetStory, FcCase):
         return status, (out or err).decode(errors="replace").strip()
 
     def controllers(self):
-        return self.sh("ls /sys/class/nvme").split()
+        return self.sh("[ ! -e /sys/class/nvme ] || ls /sys/class/nvme").split()  # the first login loads the module
 
     def remove(self, *left):
         self.sh("pvesm remove san")
