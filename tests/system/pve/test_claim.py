@@ -303,7 +303,7 @@ class Dead(Claims):
         self.configure(self.n1)
         self.activate(self.n1)
         self.ends_with(self.n1)
-        self.assertIn("HA has fenced it", self.n1.d.log)
+        self.assertIn("HA has shown that it can't write", self.n1.d.log)
 
     def test_dlm_is_told_without_an_activation(self):
         """No DLM runs here, so this ends with the plugin's attempt to reach it."""
