@@ -47,7 +47,7 @@ class Job:
     @property
     def timeout(self) -> float:
         """Only against a hang: the tests have deadlines of their own."""
-        return float(os.environ.get("TEST_TIMEOUT", "1200")) + 4 * self.part.seconds
+        return float(os.environ.get("TEST_TIMEOUT", "1200")) * (2 if "idle" in self.part.needs else 1) + 4 * self.part.seconds
 
     def run(self) -> None:
         begun, note = time.monotonic(), ""
@@ -99,41 +99,55 @@ class Job:
         return list(dict.fromkeys(told))
 
 
-def run_all(jobs: list[Job], lanes: int, on_end: Callable[[Job], None]) -> None:
-    """The most expensive first, so that the lanes end together."""
-    todo = sorted(jobs, key=lambda job: -job.part.seconds)
-    running: list[Job] = []
-    ended: queue.SimpleQueue[Job] = queue.SimpleQueue()
+class Pool:
+    """The jobs that are running."""
 
-    def run(job: Job) -> None:
-        try:
-            job.run()
-        except OSError as e:
-            job.fail(str(e))
-        finally:
-            ended.put(job)
+    def __init__(self, on_end: Callable[[Job], None]) -> None:
+        self.on_end = on_end
+        self.running: list[Job] = []
+        self.ended: queue.SimpleQueue[Job] = queue.SimpleQueue()
 
-    try:
-        while todo or running:
-            while todo and len(running) < lanes:
-                running.append(todo.pop(0))
-                threading.Thread(target=run, args=(running[-1],), daemon=True).start()
-            job = ended.get()
-            running.remove(job)
-            on_end(job)
-    finally:
-        for job in running:
-            job.kill()
+    def start(self, job: Job) -> None:
+        def run() -> None:
+            try:
+                job.run()
+            except OSError as e:
+                job.fail(str(e))
+            finally:
+                self.ended.put(job)
+
+        self.running.append(job)
+        threading.Thread(target=run, daemon=True).start()
+
+    def wait(self, jobs: list[Job], left: int = 0) -> None:
+        """Until at most `left` of these jobs are running."""
+        while sum(job in jobs for job in self.running) > left:
+            job = self.ended.get()
+            self.running.remove(job)
+            self.on_end(job)
+
+    def run_all(self, jobs: list[Job], lanes: int) -> None:
+        """The most expensive first, so that the lanes end together."""
+        for job in sorted(jobs, key=lambda job: -job.part.seconds):
+            self.wait(jobs, lanes - 1)
+            self.start(job)
+        self.wait(jobs)
 
 
 def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_end: Callable[[Job], None]) -> None:
-    """Labs use the whole machine, so they begin when the others, some of which measure time, have ended."""
-    labs = [job for job in jobs if job.part.is_lab]
-    together = [job for job in jobs if "alone" not in job.part.needs]
-    run_all([job for job in together if job not in labs], lanes, on_end)
+    """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane."""
+    pool = Pool(on_end)
+    idle = [job for job in jobs if "idle" in job.part.needs]
+    together = [job for job in jobs if not job.part.needs & {"alone", "idle"}]
     try:
-        run_all([job for job in together if job in labs], lab_lanes, on_end)
-        run_all([job for job in jobs if job not in together], 1, on_end)
+        for job in idle:
+            pool.start(job)
+        pool.run_all([job for job in together if not job.part.is_lab], lanes)
+        pool.run_all([job for job in together if job.part.is_lab], lab_lanes)
+        pool.wait(idle)
+        pool.run_all([job for job in jobs if job not in together + idle], 1)
     finally:
-        if labs:  # those of tests that were killed
+        for job in pool.running:
+            job.kill()
+        if any(job.part.is_lab for job in jobs):  # those of tests that were killed
             subprocess.run(["tests/lab/lab", "sweep"], check=False)

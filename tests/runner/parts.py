@@ -11,7 +11,7 @@ TABLE = Path("tests/parts")
 ALWAYS = "always"
 ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
-NEEDS = IMAGES | {"release", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "once"}
+NEEDS = IMAGES | {"release", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "idle", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",

@@ -114,6 +114,14 @@ class Project(DaemonTest):
         self.assertEqual((self.ran("commit"), self.ran("changed")), ({QUICK}, set()))
         self.assertEqual(self.ran("commit", "--base", "HEAD~"), {QUICK, HEAVY})
 
+    def test_an_idle_part_takes_no_lane(self):
+        """Neither can end before the other has begun."""
+        self.write("tests/parts", PARTS.replace("once", "idle,once"))
+        self.write("build/quick", "open('build/pipe').read()")
+        self.write("build/heavy", "open('build/pipe', 'w').close()")
+        os.mkfifo(self.top / "build/pipe")
+        self.assertEqual(self.ran("ci", "--slice", "2", "--jobs", "1"), {QUICK, LONG})
+
     def test_a_changed_helper_runs_the_tests_that_use_it(self):
         self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/server"\n')
         self.write("tests/lib/server", 'exec "$lib/story.py"\n')
