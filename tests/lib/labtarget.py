@@ -11,6 +11,8 @@ from harness import wait_until
 from labguest import Counter
 
 SLOW = 120
+# On Debian 13, it may exit before it has answered `multipathd shutdown`.
+STOP_MULTIPATHD = "cp /run/multipathd.pid /run/pid; pkill -F /run/pid; pidwait -F /run/pid || true"
 
 
 class TargetStory:

@@ -11,7 +11,7 @@ from harness import main, wait_until
 from labcase import LabCase
 from labguest import Counter
 from laboracle import Oracle, finds
-from labtarget import SLOW, TargetStory
+from labtarget import SLOW, STOP_MULTIPATHD, TargetStory
 from labkit import cluster, net, node, san
 
 A, B = net.PORTALS[0], net.PORTALS[2]
@@ -161,7 +161,7 @@ class Tgt(IscsiCase):
         self.assertEqual(sorted(self.sh("cat /sys/class/iscsi_session/*/ifacename").split()), ["left", "right"])
         self.sh("iscsiadm -m node -I left -u")
         self.wait_sessions(A, A)
-        self.sh("pvesm remove san; udevadm settle; multipathd shutdown; dmsetup remove_all; iscsiadm -m node -u; iscsiadm -m node -o delete")
+        self.sh(f"pvesm remove san; udevadm settle; {STOP_MULTIPATHD}; dmsetup remove_all; iscsiadm -m node -u; iscsiadm -m node -o delete")
 
     def new_secret_without_multipath(self):
         """A new session would have a new device, and the guest the old one."""

@@ -12,6 +12,7 @@ from labcase import LabCase
 from labguest import Guest
 from labkit import node, web
 from laboracle import Oracle, finds
+from labtarget import STOP_MULTIPATHD
 from labzfs import DISK, FAULTS, SLOW, ZfsStory
 
 TARGET, KEYS = "iqn.2026-01.lab.test:zfs", "/etc/pve/priv/zfs"
@@ -190,7 +191,8 @@ class Alone(ServerStory, LabCase):
         self.sh(f"kill {holder}")
 
     def without_multipath(self):
-        self.sh(f"multipathd shutdown; echo 'blacklist {{\n devnode .*\n}}' > /etc/multipath.conf; pvesm alloc tank 100 '' 4M; pvesm activate {DISK}")
+        self.sh(STOP_MULTIPATHD)
+        self.sh(f"echo 'blacklist {{\n devnode .*\n}}' > /etc/multipath.conf; pvesm alloc tank 100 '' 4M; pvesm activate {DISK}")
         self.lun_is_not_restored(left=(2, 0))
         self.sh(f"pvesm deactivate {DISK}; pvesm free {DISK}")
 
