@@ -177,6 +177,15 @@ int luns_make_link(const Target *t, const Disk *d)
         return r ?: symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
 
+/* An activation may have found a map after the disks were read. */
+static bool is_linked_to_map(const Target *t, const Disk *d)
+{
+        char path[PATH_MAX], old[sizeof(d->link)] = "";
+
+        (void) snprintf(path, sizeof(path), "%s/%s", t->link_dir, d->volname);
+        return readlink(path, old, sizeof(old) - 1) > 0 && strstr(old, "/dm-uuid-") && access(old, F_OK) == 0;
+}
+
 static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
@@ -184,7 +193,8 @@ static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 
         (void) unused;
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
-                (void) luns_make_link(t, &disks.items[i]); /* luns_activate() reports a failure */
+                if (disk_has_map(&disks.items[i]) || !is_linked_to_map(t, &disks.items[i]))
+                        (void) luns_make_link(t, &disks.items[i]); /* luns_activate() reports a failure */
         return r;
 }
 

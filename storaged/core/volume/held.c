@@ -87,7 +87,7 @@ static int note_same_lun(void *userdata, const char *node, const char *volume)
         if (!str_eq(volume, s->volid) && wwid_is_same(wwid_in_volid(volume), wwid_in_volid(s->volid)))
                 (void) error_set(&s->found, -EBUSY,
                                  "volume '%s' is the same LUN as '%s', which is active on node '%s': use that name, or "
-                                 "deactivate it first",
+                                 "deactivate it first; if its storage is removed or disabled, restore that to do so",
                                  s->volid, volume, node);
         return 0;
 }
