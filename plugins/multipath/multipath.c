@@ -178,6 +178,7 @@ static const struct storaged_feature_row features[] = {
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
         .flags = STORAGED_TRAIT_LUNS,
+        .location = "/dev/disk/by-id/dm-uuid-mpath-*",
 };
 
 static struct storaged_plugin multipath_plugin = {

@@ -77,45 +77,101 @@ static const char *get_real_dir(json_object *place)
         return json_get_string(place, "real");
 }
 
-/* The entry of that directory which leads to the device; or NULL. */
-static char *find_entry(const char *dir, dev_t device)
+/* The kernel's WWID of a whole SCSI or NVMe disk, or of the paths of a multipath map; or NULL. */
+static char *read_wwid(dev_t device)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO(freep) char *uuid = read_attribute(device, "dm/uuid");
+        char name[64], *wwid = NULL;
+
+        if (!uuid || !str_skip(uuid, "mpath-"))
+                return read_attribute(device, "device/wwid") ?: read_attribute(device, "wwid");
+        (void) snprintf(name, sizeof(name), "/sys/dev/block/%u:%u/slaves", major(device), minor(device));
+        (void) fs_list_dir(name, &paths);
+        for (size_t i = 0; !wwid && i < paths.n; i++) {
+                (void) snprintf(name, sizeof(name), "slaves/%.31s/device/wwid", paths.items[i]);
+                wwid = read_attribute(device, name);
+        }
+        return wwid;
+}
+
+static bool has_wwid(dev_t device, const char *wwid)
+{
+        AUTO(freep) char *own = wwid && wwid[0] ? read_wwid(device) : NULL;
+
+        return own && str_eq(own, wwid);
+}
+
+/* "/dev/x/lun-*" stands for the entries of /dev/x that begin with "lun-". The volume's name follows that. */
+static bool has_wildcard(const char *dir)
+{
+        return path_is_device(dir) && str_ends_with(dir, "*");
+}
+
+/* The part of the path that names an entry of `dir`; or NULL. */
+static const char *skip_dir(const char *path, const char *dir)
+{
+        const char *rest = str_skip(path, dir);
+
+        if (has_wildcard(dir))
+                return strncmp(path, dir, strlen(dir) - 1) == 0 ? path + strlen(dir) - 1 : NULL;
+        return rest ? str_skip(rest, "/") : NULL;
+}
+
+/* The entry of that directory which leads to the device, or to one with that WWID unless it is NULL; or NULL. */
+static char *find_entry(const char *dir, dev_t device, const char *wwid)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *top = strndup(dir, has_wildcard(dir) ? (size_t) (strrchr(dir, '/') - dir) : strlen(dir));
 
-        (void) fs_list_dir(dir, &names); /* it does not exist while no volume is active */
+        if (top)
+                (void) fs_list_dir(top, &names); /* it does not exist while no volume is active */
         for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *path = NULL;
                 struct stat st;
 
-                if (str_printf(&path, "%s/%s", dir, names.items[i]) >= 0 && stat(path, &st) >= 0 &&
-                    S_ISBLK(st.st_mode) && st.st_rdev == device)
+                if (str_printf(&path, "%s/%s", top, names.items[i]) >= 0 && skip_dir(path, dir) &&
+                    stat(path, &st) >= 0 && S_ISBLK(st.st_mode) && (st.st_rdev == device || has_wwid(st.st_rdev, wwid)))
                         return TAKE(path);
         }
         return NULL;
 }
 
-/* Sysfs does not know the names of other types' devices, but their storages have a link to each. */
-static char *find_device(json_object *places, dev_t device)
+/*
+ * Sysfs does not know the names of other types' devices, but each storage that offers one has a link to it. That may
+ * lead to another path of the LUN than the guest has opened: udev moves its links to the newest path.
+ */
+static int find_links(json_object *places, dev_t device, StrList *ret)
 {
-        char *path = name_device(device);
+        AUTO(freep) char *wwid = read_wwid(device);
 
-        for (size_t i = 0; !path && i < json_count_rows(places); i++) {
+        for (size_t i = 0; i < json_count_rows(places); i++) {
                 json_object *place = json_get_row(places, i);
                 const char *dir = json_get_string(place, "dir");
+                AUTO(freep) char *path = NULL;
 
                 if (json_get_bool(place, "flat", false) && (path_is_device(dir) || (dir = get_real_dir(place))))
-                        path = find_entry(dir, device);
+                        path = find_entry(dir, device, NULL) ?: wwid ? find_entry(dir, device, wwid) : NULL;
+                if (path && strlist_adds(ret, path) < 0)
+                        return -ENOMEM;
         }
-        return path;
+        return 0;
 }
 
-static char *resolve(json_object *places, const char *path)
+/* Appends the names by which storages may know it. Only a device can have several. */
+static int resolve(json_object *places, const char *path, StrList *ret)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *name = NULL;
 
-        if (lookup_path(path, &found) < 0)
-                return name_link(path);
-        return S_ISBLK(found.st.st_mode) ? find_device(places, found.st.st_rdev) : TAKE(found.real);
+        if (lookup_path(path, &found) < 0) {
+                name = name_link(path);
+                return name ? strlist_adds(ret, name) : 0;
+        }
+        if (!S_ISBLK(found.st.st_mode))
+                return strlist_adds(ret, found.real);
+        name = name_device(found.st.st_rdev);
+        return name ? strlist_adds(ret, name) : find_links(places, found.st.st_rdev, ret);
 }
 
 /* The rest of the path, if it is in that place. */
@@ -125,10 +181,10 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
         bool is_flat = json_get_bool(place, "flat", false); /* or it would match the volumes of its namespaces */
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
-        rest = str_skip(path, real ?: dir);
-        if (!rest || rest[0] != '/' || strstr(rest, "/.") || strstr(rest, "//") || (is_flat && strchr(rest + 1, '/')))
+        rest = skip_dir(path, real ?: dir);
+        if (!rest || strstr(rest - 1, "/.") || strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
                 return NULL;
-        return json_is_utf8(rest, strlen(rest)) ? rest + 1 : NULL;
+        return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }
 
 static bool is_hinted(json_object *place, const char *name)
@@ -184,7 +240,7 @@ const char *place_skip_detour(const char *path)
 
 int place_find(json_object *places, const char *name, json_object *volids)
 {
-        AUTO(freep) char *real = NULL;
+        AUTO(strlist_deinit) StrList real = STRLIST_INIT;
         AUTO_JSON *file = NULL;
         int r = qemu_file_parse(name, &file);
         const char *path = json_get_string(file, "path");
@@ -192,9 +248,9 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (r >= 0 && path)
                 r = collect(places, name, place_skip_detour(path), false, volids);
         if (r == 0 && path && path[0] == '/')
-                real = resolve(places, path);
-        if (real)
-                r = collect(places, name, real, true, volids);
+                r = resolve(places, path, &real);
+        for (size_t i = 0; r >= 0 && i < real.n; i++)
+                r = collect(places, name, real.items[i], true, volids);
         return r < 0 ? r : 0;
 }
 
@@ -211,7 +267,7 @@ int place_find_open(json_object *places, const char *path, json_object *volids)
 int place_name(json_object *places, const char *volid, char **ret)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        const char *volname = strchr(volid, ':'), *rest = NULL;
+        const char *volname = strchr(volid, ':'), *rest = NULL, *dir;
         json_object *found = NULL, *hints;
 
         for (size_t i = 0; volname && i < json_count_rows(places); i++) {
@@ -226,7 +282,11 @@ int place_name(json_object *places, const char *volid, char **ret)
         }
         if (!found)
                 return -ENOENT;
-        strbuf_addf(&b, "%s/%s", json_get_string(found, "dir"), rest);
+        dir = json_get_string(found, "dir") ?: "";
+        if (has_wildcard(dir))
+                strbuf_addf(&b, "%.*s%s", (int) strlen(dir) - 1, dir, rest);
+        else
+                strbuf_addf(&b, "%s/%s", dir, rest);
         hints = json_get(found, "hints");
         for (size_t i = 0; i < json_count_rows(hints); i++)
                 strbuf_addf(&b, "%s%s;", i == 0 ? ":mon_host=" : "", json_object_get_string(json_get_row(hints, i)));
@@ -315,8 +375,10 @@ static int add_if_subject(json_object *places, const char *subject, const char *
 
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
 {
-        AUTO(freep) char *path = name[0] == '/' ? resolve(places, name) : NULL;
-        int r = name[0] == '/' ? 0 : place_name(places, name, &path);
+        AUTO(strlist_deinit) StrList real = STRLIST_INIT;
+        AUTO(freep) char *named = NULL;
+        int r = name[0] == '/' ? resolve(places, name, &real) : place_name(places, name, &named);
+        char *path = real.n > 0 ? real.items[0] : named;
 
         if (r < 0 || !path_is_local(path) || path_is_device(path))
                 return r == -ENOENT ? 0 : r;

@@ -455,7 +455,8 @@ static void volumes_are_where_the_traits_say(void **state)
         alloc(volume, default_format(), 100, MIB);
         volume_path(volume, path);
         assert_true(path_is_local(path) || traits.qemu_protocol);
-        assert_int_equal(str_printf(&expected, "%s%s%s%s", location, str_ends_with(location, "/") ? "" : "/",
+        assert_int_equal(str_printf(&expected, "%.*s%s%s%s", (int) strcspn(location, "*"), location,
+                                    str_ends_with(location, "/") || str_ends_with(location, "*") ? "" : "/",
                                     traits.flags & STORAGED_TRAIT_CONTENT_DIRS ? "images/" : "", volume),
                          0);
         if (!path_is_local(path)) /* QEMU's options follow */

@@ -122,6 +122,9 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
 
+        /* It only watches the paths. The LUNs that guests use are not its volumes, and can't be activated. */
+        if (storage_has_trait(s, STORAGED_TRAIT_LUNS) && !(s->contents & STORAGED_CONTENT_IMAGES))
+                return 0;
         r = storage_expand(s, storage_get_traits(s)->location, &location);
         if (r == -ENOENT)
                 return 0;

@@ -406,7 +406,8 @@ struct storaged_traits {
         /*
          * Which volume a guest's file is: the template of a directory in which each volume has an entry of its name.
          * That may be a file, a device or a link to a device. With `qemu_protocol`, the part of QEMU's file name before
-         * the volume's name: "rbd:{pool}".
+         * the volume's name: "rbd:{pool}". If the entries' names in /dev have a prefix, end it with that and a star:
+         * "/dev/disk/by-id/lun-*". Such a type can't have volume chains.
          */
         const char *location;
         /* The template of a list of servers. They tell storages with the same `location` apart. */

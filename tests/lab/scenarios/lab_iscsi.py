@@ -49,8 +49,8 @@ class Tgt(IscsiCase):
         self.prepare(1)
         self.start_tgt()
         self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.whole_luns,
-                   self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite, self.bound_interfaces,
-                   self.new_secret_without_multipath)
+                   self.lun_of_several_storages, self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite, self.bound_interfaces,
+                   self.new_secret_without_multipath, self.guest_on_another_path)
 
     def refusals(self):
         self.refused(f"pvesm scan iscsi {A}", f"{A}:3260 shows no target.*{N1}")
@@ -125,6 +125,23 @@ class Tgt(IscsiCase):
         self.refused("pvesm alloc san 100 '' 1M", "support")
         self.refused(f"pvesm free {VOLUME}", "support")
 
+    def lun_of_several_storages(self):
+        """The guest's device has a name in each."""
+        self.sh(f"pvesm add iscsi too --portal {A} --target {san.TARGET} --force; pvesm add multipath twin --content images")
+        for volume in VOLUME, VOLUME.replace("san", "too"), f"twin:{san.wwid(1)}":
+            self.sh(f"pvesm activate {volume}")
+            guest = Counter(self.lab, "either", self.sh(f"pvesm path {volume}"), is_paced=True)
+            guest.start(1)
+            self.refused(f"pvesm deactivate {volume}", "in use")
+            guest.end(1)
+            self.sh(f"pvesm deactivate {volume}")
+        guest.start(1)
+        self.assertIn(volume, self.sh("pvesm guest list"))
+        self.sh("pvesm set twin --content none")
+        self.assertNotIn(volume, self.sh("pvesm guest list"))
+        guest.end(1)
+        self.sh("pvesm remove too; pvesm remove twin")
+
     def removal_waits_for_the_user(self):
         holder = self.must(1, f"exec 3< {san.device(1)}; setsid sleep 999 > /dev/null 2>&1 & echo $!")
         self.sh("pvesm remove san")
@@ -184,6 +201,19 @@ class Tgt(IscsiCase):
         self.wait_state("active")
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
+    def guest_on_another_path(self):
+        """Without a map, udev's link leads to the path that had the last event."""
+        path = self.sh(f"pvesm path {VOLUME}")
+        guest, opened = Counter(self.lab, "bare", path, is_paced=True), self.sh(f"realpath {path}")
+        guest.start(1)
+        self.sh(f"udevadm trigger -w $(realpath /dev/disk/by-path/*-lun-1 | grep -vx {opened})")
+        self.assertNotEqual(self.sh(f"realpath {path}"), opened)
+        self.refused(f"pvesm deactivate {VOLUME}", "in use")
+        self.sh(f"rm /files/images/700/*; pvesm move {VOLUME} files --vmid 701")
+        guest.disk = self.sh("ls /files/images/701/*.raw")
+        guest.moves(1, "after the move")
+        guest.end(1)
 
 
 class Lio(IscsiCase):
