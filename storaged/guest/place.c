@@ -247,7 +247,8 @@ int place_find(json_object *places, const char *name, json_object *volids)
 
         if (r >= 0 && path)
                 r = collect(places, name, place_skip_detour(path), false, volids);
-        if (r == 0 && path && path[0] == '/')
+        /* udev's names belong to no storage, so others may offer that LUN, too. */
+        if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
                 r = resolve(places, path, &real);
         for (size_t i = 0; r >= 0 && i < real.n; i++)
                 r = collect(places, name, real.items[i], true, volids);

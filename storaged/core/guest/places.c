@@ -4,6 +4,7 @@
 
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
+#include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
@@ -122,8 +123,10 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
 
-        /* It only watches the paths. The LUNs that guests use are not its volumes, and can't be activated. */
-        if (storage_has_trait(s, STORAGED_TRAIT_LUNS) && !(s->contents & STORAGED_CONTENT_IMAGES))
+        /* A guest does not depend on a storage that only watches its LUN. A change through that storage must find it.
+         */
+        if (storage_has_trait(s, STORAGED_TRAIT_LUNS) && (s->is_disabled || !(s->contents & STORAGED_CONTENT_IMAGES)) &&
+            !volid_is_on(places->volid, s->id))
                 return 0;
         r = storage_expand(s, storage_get_traits(s)->location, &location);
         if (r == -ENOENT)
@@ -243,8 +246,24 @@ int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error 
         return r;
 }
 
+static bool is_whole_lun(const Core *c, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, &ignored) >= 0 &&
+               storage_has_whole_luns(config_find(c->config, storage));
+}
+
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
 {
+        const char *leased = n->aliases.n > 0 && is_whole_lun(job_get_core(j), n->aliases.items[0])
+                                     ? job_held_pick(j, &n->aliases)
+                                     : NULL;
+
+        if (leased)
+                return str_set(&n->volid, leased) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; i < n->aliases.n; i++) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 char storage[STORAGE_ID_MAX];

@@ -46,7 +46,10 @@ typedef struct LocateQuery {
 int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err);
 /* The location of one file name of QEMU. *ret is zeroed before. */
 int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err);
-/* Of its aliases, picks the one that exists: storages of two types may share a volume group. */
+/*
+ * Of its aliases, picks the one that exists: storages of two types may share a volume group. For a whole LUN, the one
+ * that has a lease comes first, as no other can be activated.
+ */
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);

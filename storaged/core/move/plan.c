@@ -126,6 +126,10 @@ static bool check_storage(Plan *p)
                                   ? STORAGED_CONTENT_ROOTDIR
                                   : STORAGED_CONTENT_IMAGES;
         p->is_rootdir = content == STORAGED_CONTENT_ROOTDIR;
+        /* Otherwise the guests on its LUNs are not tracked. */
+        if (storage_has_whole_luns(p->from) && !(p->from->contents & STORAGED_CONTENT_IMAGES))
+                return refuse(p, OBSTACLE_CONTENT, "set its content to images first",
+                              "storage '%s' does not hold content '%s'", p->from->id, "images");
         if (!(p->to->contents & content))
                 return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
                               "storage '%s' does not hold content '%s'", id, content_to_string(content));

@@ -5,6 +5,7 @@
 
 #include "core/volume/lease.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 #include "wire/wwid.h"
 
 typedef struct Search {
@@ -73,6 +74,37 @@ int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_err
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
         return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+}
+
+typedef struct Choice {
+        const StrList *volids;
+        const char *leased;
+} Choice;
+
+static int pick(Core *c, void *data, struct storaged_error *err)
+{
+        Choice *choice = data;
+
+        for (size_t i = 0; !choice->leased && i < choice->volids->n; i++) {
+                AUTO(freep) Lease *lease = calloc(1, sizeof(*lease));
+                AUTO(freep) char *path = NULL;
+                const char *volid = choice->volids->items[i], *volname;
+                char storage[STORAGE_ID_MAX];
+
+                if (lease && volid_split(volid, storage, &volname, err) >= 0 &&
+                    lease_path(&c->paths, storage, volname, false, &path) >= 0 &&
+                    lease_load(path, volid, lease, err) >= 0 && lease_is_held(lease))
+                        choice->leased = volid;
+        }
+        return 0;
+}
+
+const char *job_held_pick(Job *j, const StrList *volids)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the activation reports it */
+        Choice choice = { volids };
+
+        return job_aside(j, pick, &choice, &ignored) < 0 ? NULL : choice.leased;
 }
 
 typedef struct LunSearch {

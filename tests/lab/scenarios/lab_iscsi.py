@@ -4,10 +4,11 @@
 import json
 import os
 import signal
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
+from harness import REPO, main, wait_until
 from labcase import LabCase
 from labguest import Counter
 from laboracle import Oracle, finds
@@ -127,9 +128,16 @@ class Tgt(IscsiCase):
 
     def lun_of_several_storages(self):
         """The guest's device has a name in each."""
+        def located():
+            """By libvirt's hook."""
+            shutil.copy(f"{REPO}/hooks/libvirt/qemu", f"{self.lab.share}/hook.py")
+            return self.sh("cd /share; python3 -c 'import hook, sys; print(*map(hook.locate, sys.argv[1:]))' "
+                           f"{san.device(1)} /dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}").split()
+
         self.sh(f"pvesm add iscsi too --portal {A} --target {san.TARGET} --force; pvesm add multipath twin --content images")
         for volume in VOLUME, VOLUME.replace("san", "too"), f"twin:{san.wwid(1)}":
             self.sh(f"pvesm activate {volume}")
+            self.assertEqual(located(), [volume] * 2)
             guest = Counter(self.lab, "either", self.sh(f"pvesm path {volume}"), is_paced=True)
             guest.start(1)
             self.refused(f"pvesm deactivate {volume}", "in use")
@@ -139,7 +147,11 @@ class Tgt(IscsiCase):
         self.assertIn(volume, self.sh("pvesm guest list"))
         self.sh("pvesm set twin --content none")
         self.assertNotIn(volume, self.sh("pvesm guest list"))
+        self.refused(f"pvesm deactivate {volume}", "in use")
+        self.refused(f"pvesm move {volume} files --vmid 702", "set its content to images")
         guest.end(1)
+        self.sh("pvesm set twin --content images --disable 1")
+        self.assertEqual(located(), [VOLUME] * 2)
         self.sh("pvesm remove too; pvesm remove twin")
 
     def removal_waits_for_the_user(self):
