@@ -114,6 +114,13 @@ static int add_qemu_place(Places *places, const StorageConfig *s)
         return add_place(places, s, top, &content_dirs[0], true);
 }
 
+/* Guests don't depend on such a storage. It counts only for changes through it, and for the leases that it has left. */
+static bool only_watches_luns(const StorageConfig *s)
+{
+        return s && storage_has_trait(s, STORAGED_TRAIT_LUNS) &&
+               (s->is_disabled || !(s->contents & STORAGED_CONTENT_IMAGES));
+}
+
 static int add_places(const Core *c, Places *places, const StorageConfig *s)
 {
         bool may_hang = places->volid && !volid_is_on(places->volid, s->id);
@@ -123,10 +130,7 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
 
-        /* A guest does not depend on a storage that only watches its LUN. A change through that storage must find it.
-         */
-        if (storage_has_trait(s, STORAGED_TRAIT_LUNS) && (s->is_disabled || !(s->contents & STORAGED_CONTENT_IMAGES)) &&
-            !volid_is_on(places->volid, s->id))
+        if (only_watches_luns(s) && !places->with_watchers && !volid_is_on(places->volid, s->id))
                 return 0;
         r = storage_expand(s, storage_get_traits(s)->location, &location);
         if (r == -ENOENT)
@@ -233,7 +237,7 @@ int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct st
 
 int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err)
 {
-        AUTO(places_deinit) Places places = { 0 };
+        AUTO(places_deinit) Places places = { .with_watchers = true };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
         int r;
@@ -246,19 +250,19 @@ int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error 
         return r;
 }
 
-static bool is_whole_lun(const Core *c, const char *volid)
+static const StorageConfig *storage_of(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        return volid_split(volid, storage, &volname, &ignored) >= 0 &&
-               storage_has_whole_luns(config_find(c->config, storage));
+        return volid_split(volid, storage, &volname, &ignored) < 0 ? NULL
+                                                                   : config_find(job_get_core(j)->config, storage);
 }
 
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
 {
-        const char *leased = n->aliases.n > 0 && is_whole_lun(job_get_core(j), n->aliases.items[0])
+        const char *leased = n->aliases.n > 0 && storage_has_whole_luns(storage_of(j, n->aliases.items[0]))
                                      ? job_held_pick(j, &n->aliases)
                                      : NULL;
 
@@ -319,6 +323,24 @@ int job_is_link(Job *j, const char *volid, struct storaged_error *err)
         return r < 0 ? r : json_count_rows(json_get_row(chains, 0)) > 0;
 }
 
+static int drop_watchers_without_lease(Job *j, Need *n)
+{
+        AUTO(strlist_deinit) StrList all = n->aliases;
+        AUTO(freep) char *first = TAKE(n->volid);
+        int r = first && all.n == 0 ? strlist_adds(&all, first) : 0;
+
+        n->aliases = STRLIST_INIT;
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!only_watches_luns(storage_of(j, all.items[i])) ||
+                    job_held_pick(j, &(StrList) { all.items + i, 1 }))
+                        r = strlist_adds(&n->aliases, all.items[i]);
+        if (r >= 0 && n->aliases.n > 0)
+                r = str_set(&n->volid, n->aliases.items[0]);
+        if (n->aliases.n == 1)
+                strlist_deinit(&n->aliases);
+        return r;
+}
+
 /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
 static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
@@ -328,6 +350,8 @@ static int locate_run(Job *j, void *name, json_object **ret, struct storaged_err
         Core *c = job_get_core(j);
         int r = name ? job_guest_locate(j, name, &n, err) : -ENOMEM;
 
+        if (r >= 0)
+                r = drop_watchers_without_lease(j, &n);
         if (r >= 0)
                 r = job_guest_choose_volume(j, &n, err);
         if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)

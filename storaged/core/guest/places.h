@@ -15,7 +15,8 @@ typedef struct Place {
 
 typedef struct Places {
         VEC(Place) all;
-        char *volid; /* the only volume that matters, or NULL */
+        char *volid;        /* the only volume that matters, or NULL */
+        bool with_watchers; /* also the storages that only watch LUNs */
 } Places;
 
 void places_deinit(Places *p);

@@ -91,9 +91,9 @@ static int pick(Core *c, void *data, struct storaged_error *err)
                 const char *volid = choice->volids->items[i], *volname;
                 char storage[STORAGE_ID_MAX];
 
-                if (lease && volid_split(volid, storage, &volname, err) >= 0 &&
-                    lease_path(&c->paths, storage, volname, false, &path) >= 0 &&
-                    lease_load(path, volid, lease, err) >= 0 && lease_is_held(lease))
+                if (!lease || volid_split(volid, storage, &volname, err) < 0 ||
+                    lease_path(&c->paths, storage, volname, false, &path) < 0 ||
+                    lease_load(path, volid, lease, err) < 0 || lease_is_held(lease))
                         choice->leased = volid;
         }
         return 0;
@@ -104,7 +104,7 @@ const char *job_held_pick(Job *j, const StrList *volids)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the activation reports it */
         Choice choice = { volids };
 
-        return job_aside(j, pick, &choice, &ignored) < 0 ? NULL : choice.leased;
+        return job_aside(j, pick, &choice, &ignored) < 0 ? volids->items[0] : choice.leased;
 }
 
 typedef struct LunSearch {

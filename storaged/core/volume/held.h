@@ -13,7 +13,7 @@ typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
-/* The first of these ids of shared volumes that is known to have a lease; or NULL. */
+/* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */
 const char *job_held_pick(Job *j, const StrList *volids);
 /* In a thread. -EBUSY if any node holds this whole LUN under another id. This node counts too, as two leases could
  * later move to different nodes. */

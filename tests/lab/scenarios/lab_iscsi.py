@@ -152,6 +152,12 @@ class Tgt(IscsiCase):
         guest.end(1)
         self.sh("pvesm set twin --content images --disable 1")
         self.assertEqual(located(), [VOLUME] * 2)
+        self.sh("pvesm set twin --disable 0")
+        self.sh(f"pvesm activate {volume}")
+        for change in "--disable 1", "--disable 0 --content none":
+            self.sh(f"pvesm set twin {change}")
+            self.assertEqual(located(), [volume] * 2, "its lease still counts")
+        self.sh(f"pvesm deactivate {volume}")
         self.sh("pvesm remove too; pvesm remove twin")
 
     def removal_waits_for_the_user(self):
