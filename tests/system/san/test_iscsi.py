@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The type iscsi on a /sys with more LUNs than the lab can have. Its portals refuse connections."""
+import json
 import os
 import pathlib
 import socket
@@ -86,6 +87,24 @@ class Luns(DaemonTest):
             self.assertEqual(run("timeout", 3, f"{self.d.build}/pvesm", "activate", name, env=self.d.env, check=False).rc, 124)
         lock.rmdir()
         self.cli_refused(self.d.pvesm("activate", volume(1), check=False), text="udev has not created")
+
+    def test_a_storage_that_only_watches_a_lun_counts_while_it_may_have_a_lease(self):
+        wwid = f"36{1:031x}"
+        held = json.dumps({"volume": f"twin:{wwid}", "node": "other", "mode": "exclusive", "since": 1, "generation": 1})
+        lease = f"etc/pve/priv/storaged/leases/twin/{wwid}"
+
+        def located():
+            return self.d.get("/nodes/localhost/guests/locate", file=f"/dev/disk/by-id/dm-uuid-mpath-{wwid}")
+
+        self.d.pvesm("add", "multipath", "twin", "--content", "images")
+        self.assertEqual(located(), f"twin:{wwid}")
+        for change in ("--content", "none"), ("--content", "images", "--disable", 1):
+            self.d.pvesm("set", "twin", *change)
+            self.assertIsNone(located())
+            for text in held, "damaged":
+                self.put(lease, text)
+                self.assertEqual(located(), f"twin:{wwid}")
+            pathlib.Path(self.root, lease).unlink()
 
     def test_a_drain_is_refused_before_it_moves_anything(self):
         self.add([1])
