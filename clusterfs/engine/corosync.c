@@ -419,12 +419,12 @@ static int connect_cmap(Attempt *a)
 
 static int connect_quorum(Attempt *a)
 {
-        quorum_model_v1_data_t model = { .model = QUORUM_MODEL_V1,
-                                         .quorum_notify_fn = on_quorum,
-                                         .nodelist_notify_fn = on_nodelist };
+        quorum_model_v1_data_t data = { .model = QUORUM_MODEL_V1,
+                                        .quorum_notify_fn = on_quorum,
+                                        .nodelist_notify_fn = on_nodelist };
         uint32_t type = 0;
 
-        if (quorum_model_initialize(&a->quorum, QUORUM_MODEL_V1, (quorum_model_data_t *) &model, &type, a->owner) !=
+        if (quorum_model_initialize(&a->quorum, QUORUM_MODEL_V1, (quorum_model_data_t *) &data, &type, a->owner) !=
             CS_OK)
                 return -ENOTCONN;
         a->has_quorum = true;
@@ -438,13 +438,13 @@ static int connect_quorum(Attempt *a)
 
 static int connect_cpg(Attempt *a)
 {
-        cpg_model_v1_data_t model = { .model = CPG_MODEL_V1,
-                                      .cpg_deliver_fn = on_message,
-                                      .cpg_confchg_fn = on_members,
-                                      .cpg_totem_confchg_fn = on_ring,
-                                      .flags = CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF };
+        cpg_model_v1_data_t data = { .model = CPG_MODEL_V1,
+                                     .cpg_deliver_fn = on_message,
+                                     .cpg_confchg_fn = on_members,
+                                     .cpg_totem_confchg_fn = on_ring,
+                                     .flags = CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF };
 
-        if (cpg_model_initialize(&a->cpg, CPG_MODEL_V1, (cpg_model_data_t *) &model, a->owner) != CS_OK)
+        if (cpg_model_initialize(&a->cpg, CPG_MODEL_V1, (cpg_model_data_t *) &data, a->owner) != CS_OK)
                 return -ENOTCONN;
         a->has_cpg = true;
         if (cpg_local_get(a->cpg, &a->nodeid) != CS_OK || cpg_fd_get(a->cpg, &a->cpg_fd) != CS_OK)

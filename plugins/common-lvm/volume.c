@@ -249,9 +249,9 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
         if (!used)
                 return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < l->state.n_lvs; i++) {
-                const char *name = l->state.lvs[i].name;
+                const char *lv = l->state.lvs[i].name;
+                const char *name = str_skip(lv, BETWEEN_PREFIX) ?: str_skip(lv, LVM_REPLACED_PREFIX) ?: lv;
 
-                name = str_skip(name, BETWEEN_PREFIX) ?: str_skip(name, LVM_REPLACED_PREFIX) ?: name;
                 if (strncmp(name, "vm-", 3) == 0 || strncmp(name, "base-", 5) == 0)
                         used[n++] = name;
         }
