@@ -56,18 +56,11 @@ static int act(Job *j, const MoveDisk *d, const char *op, uint64_t speed, struct
             json_add_string(args, "format", d->plan.format) < 0 || json_add_uint(args, "size", d->to_size) < 0 ||
             json_add_uint(args, "speed", speed) < 0)
                 return error_oom(err);
-        r = job_agent_on_disk(j, op, &d->source.use.guest, d->source.use.disk.slot, args, NULL, err);
+        (void) snprintf(point, sizeof(point), "guest.libvirt.before.%s", op);
+        r = move_check_fault(fault_point(point), err)
+                    ?: job_agent_on_disk(j, op, &d->source.use.guest, d->source.use.disk.slot, args, NULL, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.done.%s", op);
         (void) fault_point(point);
-        return r;
-}
-
-static int act_on_all(Job *j, const Move *m, const char *op, uint64_t speed, struct storaged_error *err)
-{
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = act(j, m->disks[i], op, speed, err);
         return r;
 }
 
@@ -97,13 +90,13 @@ static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *e
         return room_need(j, d, end + get_lead(d) * 3 / 2, err);
 }
 
-/* A copy that has ended refuses a speed. The next poll finds out why. */
+/* A copy that has ended refuses a speed. The next poll finds out why, or tries again if it still runs. */
 static void try_speed(Job *j, const Move *m, uint64_t speed)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         MOVE_EACH_DISK (d, m)
-                (void) act(j, d, "speed", speed, &ignored);
+                d->lacks_speed = act(j, d, "speed", speed, &ignored) < 0;
 }
 
 /* All copies stand still meanwhile, so it does not matter how long an extension takes. */
@@ -145,14 +138,21 @@ static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 
 static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
+        (void) err;
         m->disks[0]->notes.speed = speed;
-        if (m->state != MOVE_COPYING || m->disks[0]->plan.thin_step == 0)
-                return act_on_all(j, m, "speed", speed, err);
         try_speed(j, m, speed);
         return 0;
 }
 
 /* libvirt does not say why a copy has ended. */
+static int fail_ended(const MoveDisk *d, struct storaged_error *err)
+{
+        return error_set(err, -EIO,
+                         "guest %s: libvirt's copy to '%s' failed or was cancelled: check that both storages work and "
+                         "that the target has room",
+                         d->source.use.guest.id, d->to);
+}
+
 static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
         uint64_t end = 0;
@@ -161,10 +161,7 @@ static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_e
         if (r < 0)
                 return r;
         if (d->tight_room == 0 || end + IN_FLIGHT_BYTES < d->tight_room)
-                return error_set(err, -EIO,
-                                 "guest %s: libvirt's copy to '%s' failed or was cancelled: check that both "
-                                 "storages work and that the target has room",
-                                 d->source.use.guest.id, d->to);
+                return fail_ended(d, err);
         job_log(j, "libvirt's copy has filled '%s', and begins again with more room", d->to);
         d->n_restarts++;
         r = keep_room(j, d, end, err);
@@ -186,6 +183,8 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
                         return error_set(err, -ESRCH, "guest %s: it is no longer running", id);
                 if (our_copy(&domain, d)) {
                         note_room(d);
+                        if (d->lacks_speed)
+                                try_speed(j, m, m->disks[0]->notes.speed);
                         r = keep_ahead(j, m, d, json_get_uint(domain.json, "copy-end", 0), err);
                 } else {
                         r = restart_if_full(j, m, d, err);
@@ -254,6 +253,18 @@ static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *e
         return r < 0 && r != -EALREADY && r != -ESRCH ? r : note_pause(j, m, false, err);
 }
 
+/* The guest waits for the rest of the copy, so this must succeed. */
+static int lift_limit(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(domain_deinit) Domain domain = { 0 };
+        int r = act(j, d, "speed", 0, err);
+
+        if (r < 0 && read_domain(j, d, &domain, &ignored) >= 0 && domain.guest.is_running && !our_copy(&domain, d))
+                return fail_ended(d, err);
+        return r;
+}
+
 static int complete(Job *j, Move *m, struct storaged_error *err)
 {
         enum move_side sides[MOVE_DISKS_MAX];
@@ -262,14 +273,14 @@ static int complete(Job *j, Move *m, struct storaged_error *err)
         /* Or one move could resume the guest in the middle of another one's switch. */
         int r = job_lock(j, RESUME_PIVOT_LOCK, true, 10 * END_WAIT_USEC, &lock, err);
 
-        if (r >= 0)
-                r = set_speed(j, m, 0, err); /* the guest waits for the rest of the copy */
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = lift_limit(j, d, err);
         if (r >= 0)
                 r = read_domain(j, m->disks[0], &domain, err);
         if (r >= 0 && str_eq(domain.guest.state, "running"))
                 r = note_pause(j, m, true, err) ?: act(j, m->disks[0], "suspend", 0, err);
-        if (r >= 0)
-                r = act_on_all(j, m, "pivot", 0, err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
+                r = act(j, d, "pivot", 0, err);
         return r < 0 ? r : settle(j, m, sides, err);
 }
 

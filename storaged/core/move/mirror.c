@@ -130,7 +130,7 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct 
                 pace_update(&pace, &p, now_usec());
                 if (driver->set_speed && speed != get_speed(m, &pace)) {
                         speed = get_speed(m, &pace);
-                        r = driver->set_speed(j, m, speed, err);
+                        r = move_check_fault(fault_point("move.speed"), err) ?: driver->set_speed(j, m, speed, err);
                 }
                 if (r >= 0)
                         r = job_sleep(j, POLL_USEC, err);

@@ -27,6 +27,9 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.d.stop()
         self.start_daemon(env={"STORAGED_FAULTS": faults})
 
+    def wait_stopped(self, what):
+        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), what, PATIENCE)
+
     def crash_at(self, step, volid):
         """Kills storaged in a move to the other storage; returns the target."""
         storage = "two" if volid.startswith("one") else "one"
@@ -241,7 +244,7 @@ class Libvirt(WithLibvirt, DaemonTest):
 
         self.restart("move.activated=stop@1")
         upid = self.begin(self.volid, "small")
-        wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG), "the target exists", PATIENCE)
+        self.wait_stopped("the target exists")
         filler = fill()
         os.kill(self.d.pid, signal.SIGCONT)
         self.assertIn("has room", self.failure(upid))
@@ -259,6 +262,29 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.pvesm("guest", "resume")
         self.domain_runs_on(volid)
         self.power_off(volid)
+
+    def test_a_copy_that_ends_between_two_calls_is_reported_as_failed(self):
+        self.boot(self.volid)
+        for point in ("move.speed", "move.ready"):
+            self.restart(f"{point}=stop@1")
+            upid = self.begin_slowly(self.volid, "two")
+            release = threading.Thread(target=self.release, args=(upid,))  # storaged may stop before it answers
+            release.start()
+            self.wait_stopped(point)
+            self.virsh("blockjob", "web", "vda", "--abort")
+            os.kill(self.d.pid, signal.SIGCONT)
+            release.join()
+            self.assertIn("failed or was cancelled", self.failure(upid), point)
+            self.domain_runs_on(self.only_copy_is(self.volid))
+        self.power_off(self.volid)
+
+    def test_a_limit_that_libvirt_has_missed_is_sent_again(self):
+        self.boot(self.volid)
+        self.restart("guest.libvirt.before.speed=error:5@1")
+        upid = self.begin_slowly(self.volid, "two")
+        self.release(upid)
+        self.d.wait_task(upid, PATIENCE)
+        self.domain_runs_on(self.only_copy_is("two" + self.volid[3:]))
 
     def test_the_agent_is_killed_at_each_step(self):
         volid = self.boot(self.volid)
