@@ -80,7 +80,7 @@ class OneNode(InstallCase):
         after_the_build = install.split("cd build/deb\n")[1]
         self.assertLessEqual(set(blocks("One node")[0].splitlines()), set((install + use).splitlines()))
         self.assertNotIn("qemu-utils", self.installed())
-        self.sh(after_the_build.replace("pvesm passwd", "echo long-enough | pvesm passwd"))
+        self.sh(after_the_build.replace("pvesm user add", "echo long-enough | pvesm user add"))
         self.assertIn('"ticket"', self.sh("curl -sSfk -d username=admin@pve -d password=long-enough https://localhost:8006/api2/json/access/ticket"))
         self.assertIn(f"successfully created '{VOLUME}'", self.sh(use))
         self.assertNotIn("librados2", self.installed())
@@ -359,6 +359,7 @@ class ThreeNodes(InstallCase):
         self.assertEqual(self.installed(), before)
         self.sh("pvesm set san --nodes n2,n3; " + re.search(r"vgchange .*san", text)[0])
         self.sh(purge)
+        self.assertEqual(self.sh("systemctl list-units --no-legend 'storaged*'"), "")
         self.sh("ls /var/lib/storaged/clusterfs/* && mountpoint /mnt/pve/filer")
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 
