@@ -573,7 +573,7 @@ while usable() != 4:
         wwid = san.wwid(number)
         self.assertIn(f"n1: new LUN {wwid}", self.must(1, "pvesm lun scan", timeout=300))
         self.fault("lun-resize", number, 96)
-        self.assertIn("96M, 64M before", self.must(1, f"pvesm lun resize {wwid}", timeout=300))
+        self.assertIn("96M, was 64M", self.must(1, f"pvesm lun resize {wwid}", timeout=300))
         self.must(1, f"pvesm lun remove {wwid}", timeout=300)
         self.fault("lun-remove", number)
         self.assertIn("gone from all nodes", self.must(1, f"pvesm lun remove {wwid}", timeout=300))

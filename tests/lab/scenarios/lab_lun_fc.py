@@ -122,7 +122,7 @@ class FibreChannelLuns(FcCase):
         self.refused(f"pvesm lun resize {sas.WWID}", "1 of 2 paths are usable", "all paths must be up")
         self.must(f"echo running > /sys/block/{dev}/device/state")
         self.wait_active(sas.WWID, 2, 2)
-        self.assertIn("320M, 256M before", self.must(f"pvesm lun resize {sas.WWID}"))
+        self.assertIn("320M, was 256M", self.must(f"pvesm lun resize {sas.WWID}"))
         self.must(f"pvesm lun create-vg {sas.WWID} --vgname sasvg --locking none")
         self.must("pvesm add lvm sas --vgname sasvg --content images")
         self.must("pvesm alloc sas 100 vm-100-disk-0 32M")
