@@ -121,12 +121,14 @@ class Alone(GlusterCase):
 
     def guest_with_a_url(self):
         """As Proxmox VE 8 starts it: it has no file of the mount open, and takes no lock."""
+        self.sh(f"dd if=/dev/zero of={FILE} bs=32k count=1 conv=notrunc,fsync")  # what the oracle has left would be read as a count
         self.sh(f"GUEST_PACED=1 GUEST_BUS=virtio {GUEST} start guest100 gluster://{SECOND}/vm/images/100/vm-100-disk-0.raw")
         self.refused(f"pvesm free {VOLUME}", "guest")
         self.add_local_storage()
         self.sh(f"""mkdir -p /etc/pve/nodes/n1/qemu-server; echo virtio0: {VOLUME} > /etc/pve/nodes/n1/qemu-server/100.conf
                     pvesm activate {VOLUME}; pvesm move {VOLUME} files --delete 1
-                    {GUEST} counts guest100 /files/images/100/vm-100-disk-0.raw; {GUEST} end guest100""")
+                    {GUEST} counts guest100 /files/images/100/vm-100-disk-0.raw; {GUEST} end guest100
+                    {GUEST} damage /files/images/100/vm-100-disk-0.raw""")
 
     def contract_suite(self):
         self.check_contract({"server": FIRST, "volume": "solo", "path": "/mnt/solo", "content": "images,iso,vztmpl,backup,snippets,import"},
