@@ -88,6 +88,8 @@ class FilerStory(TargetStory):
         self.sh(f"pvesm move {guest.volume()} nas --format qcow2 --delete 1; grep nas: {guest.conf}")
         self.sh("pvesm drain nas --to files; pvesm set nas --disable 0")
         self.assertRegex(guest.volume(), "^files:")
+        self.sh("pvesm drain files --to nas; pvesm set files --disable 0")
+        self.assertRegex(guest.volume(), "^nas:")
         self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
 
     def separation(self):

@@ -84,7 +84,8 @@ class ZfsStory(TargetStory):
         self.refused(f"pvesm free {guest.volume()}", "101")
         self.sh("pvesm drain tank --to files; pvesm set tank --disable 0")
         self.assertRegex(guest.volume(), "^files:")
-        self.sh(f"pvesm move {guest.volume()} tank --delete 1")
+        self.sh("pvesm drain files --to tank; pvesm set files --disable 0")
+        self.assertRegex(guest.volume(), "^tank:")
         self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
         self.sh(f"rm {guest.conf}; pvesm free tank:vm-101-disk-0")
 

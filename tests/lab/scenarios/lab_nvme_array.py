@@ -177,7 +177,8 @@ class Cluster(ArrayStory, LabCase):
         guest = Guest(self, 1, 101, "fast", iops=2)
         self.sh("pvesm drain fast --to files; pvesm set fast --disable 0", timeout=5 * SLOW)
         self.assertRegex(guest.volume(), "^files:")
-        self.sh(f"pvesm move {guest.volume()} fast --delete 1", timeout=5 * SLOW)
+        self.sh("pvesm drain files --to fast; pvesm set files --disable 0", timeout=5 * SLOW)
+        self.assertRegex(guest.volume(), "^fast:")
         self.tell("wrote", f"{guest.stop_and_check()} blocks, none lost")
 
     def fencing(self):
