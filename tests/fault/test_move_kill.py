@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 from harness import REPO, DaemonTest, children_of, main, wait_until
@@ -15,7 +16,7 @@ from moving import Moving
 from qemuguest import PATIENCE
 
 PREPARING = ["recorded", "allocated", "naming", "named", "activated"]
-LIVE = [*PREPARING, "started", "ready", "intended", "pending", "committed", "finalized", "dismissed", "closed", "settled", "released"]
+LIVE = [*PREPARING, "started", "speed", "ready", "intended", "pending", "committed", "finalized", "dismissed", "closed", "settled", "released"]
 STOPPED = [*PREPARING, "copied", "intended", "committed", "settled", "released"]
 
 
@@ -32,8 +33,13 @@ class Kills(Moving, DaemonTest):
         """Holds storaged at the step and kills the victim. Returns what a killed guest had written."""
         self.restart(f"move.{step}=stop@1")
         confirmed = None
-        with subprocess.Popen([self.d.build + "/pvesm", "move", volumes[0], "bb", *(f"--with={v}" for v in volumes[1:])],
-                              env=self.d.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as cli:
+        options = [f"--with={v}" for v in volumes[1:]] + (["--bwlimit=16"] if step == "speed" else [])
+        with subprocess.Popen([self.d.build + "/pvesm", "move", volumes[0], "bb", *options],
+                              env=self.d.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as cli, ThreadPoolExecutor() as pool:
+            if step == "speed":
+                wait_until(lambda: guest.qmp("query-block-jobs"), "the copy begins", PATIENCE, 0.05)
+                [task] = self.d.get("/nodes/localhost/tasks", source="active")
+                pool.submit(self.release, task["upid"])  # storaged may stop before it answers
             wait_until(lambda: os.waitid(os.P_PID, self.d.pid, os.WSTOPPED | os.WNOHANG) or self.assertIsNone(cli.poll()), step, PATIENCE)
             if victim in ("guest", "node"):
                 confirmed = guest.pull_plug()
