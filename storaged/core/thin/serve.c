@@ -48,7 +48,9 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         }
         if (d->guest && (size != d->fill.size || limit != d->fill.limit)) {
                 d->fill.is_exact = false;
-                d->is_written &= limit == d->fill.limit; /* its guest may have been stopped for the resize */
+                /* Its guest may have been stopped for the resize, whose own writes must not count as the guest's. */
+                if (limit != d->fill.limit)
+                        d->is_written = d->is_counted = false;
                 thin_look_at(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
