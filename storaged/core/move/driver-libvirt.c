@@ -22,6 +22,7 @@
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
 #define END_RETRY_USEC (100 * USEC_PER_MSEC)
+#define REFUSALS_TO_REPORT 5 /* more than a copy that has ended gives before the next poll */
 
 /* What libvirt says about a guest. Zeroed: the domain no longer exists. */
 typedef struct Domain {
@@ -44,6 +45,17 @@ static int read_domain(Job *j, const MoveDisk *d, Domain *ret, struct storaged_e
         domain_deinit(ret);
         r = job_guest_domain(j, &d->source.use.guest, d->source.use.disk.slot, &ret->json, err);
         return r < 0 ? r : move_check_memory(guest_from_json(ret->json, &ret->guest), err);
+}
+
+static int read_running(Job *j, const MoveDisk *d, Domain *ret, struct storaged_error *err)
+{
+        int r = read_domain(j, d, ret, err);
+
+        if (r < 0)
+                return r;
+        if (!ret->guest.is_running)
+                return error_set(err, -ESRCH, "guest %s: it is no longer running", d->source.use.guest.id);
+        return 0;
 }
 
 static int act(Job *j, const MoveDisk *d, const char *op, uint64_t speed, struct storaged_error *err)
@@ -93,10 +105,14 @@ static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *e
 /* A copy that has ended refuses a speed. The next poll finds out why, or tries again if it still runs. */
 static void try_speed(Job *j, const Move *m, uint64_t speed)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        MOVE_EACH_DISK (d, m) {
+                struct storaged_error err = STORAGED_ERROR_INIT;
 
-        MOVE_EACH_DISK (d, m)
-                d->lacks_speed = act(j, d, "speed", speed, &ignored) < 0;
+                if (act(j, d, "speed", speed, &err) >= 0)
+                        d->n_refusals = 0;
+                else if (++d->n_refusals == REFUSALS_TO_REPORT)
+                        job_log(j, "the copy to '%s' keeps its old bandwidth limit for now: %s", d->to, err.text);
+        }
 }
 
 /* All copies stand still meanwhile, so it does not matter how long an extension takes. */
@@ -173,17 +189,14 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
         MirrorProgress progress = { .is_ready = true };
 
         MOVE_EACH_DISK (d, m) {
-                const char *id = d->source.use.guest.id;
                 AUTO(domain_deinit) Domain domain = { 0 };
-                int r = read_domain(j, d, &domain, err);
+                int r = read_running(j, d, &domain, err);
 
                 if (r < 0)
                         return r;
-                if (!domain.guest.is_running)
-                        return error_set(err, -ESRCH, "guest %s: it is no longer running", id);
                 if (our_copy(&domain, d)) {
                         note_room(d);
-                        if (d->lacks_speed)
+                        if (d->n_refusals > 0)
                                 try_speed(j, m, m->disks[0]->notes.speed);
                         r = keep_ahead(j, m, d, json_get_uint(domain.json, "copy-end", 0), err);
                 } else {
@@ -253,14 +266,25 @@ static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *e
         return r < 0 && r != -EALREADY && r != -ESRCH ? r : note_pause(j, m, false, err);
 }
 
-/* The guest waits for the rest of the copy, so this must succeed. */
-static int lift_limit(Job *j, const MoveDisk *d, struct storaged_error *err)
+static int check_copy(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain domain = { 0 };
+
+        return read_running(j, d, &domain, err) ?: our_copy(&domain, d) ? 0 : fail_ended(d, err);
+}
+
+/* libvirt names a job only by its disk, so the call would also reach a job that has replaced ours. */
+static int act_on_copy(Job *j, const MoveDisk *d, const char *op, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(domain_deinit) Domain domain = { 0 };
-        int r = act(j, d, "speed", 0, err);
+        int r = check_copy(j, d, err);
 
-        if (r < 0 && read_domain(j, d, &domain, &ignored) >= 0 && domain.guest.is_running && !our_copy(&domain, d))
+        if (r < 0)
+                return r;
+        r = act(j, d, op, 0, err);
+        if (r < 0 && read_running(j, d, &domain, &ignored) >= 0 && !our_copy(&domain, d) &&
+            !guest_find_drive(&domain.guest, d->to))
                 return fail_ended(d, err);
         return r;
 }
@@ -274,13 +298,13 @@ static int complete(Job *j, Move *m, struct storaged_error *err)
         int r = job_lock(j, RESUME_PIVOT_LOCK, true, 10 * END_WAIT_USEC, &lock, err);
 
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = lift_limit(j, d, err);
+                r = act_on_copy(j, d, "speed", err); /* no limit: the guest waits for the rest of the copy */
         if (r >= 0)
                 r = read_domain(j, m->disks[0], &domain, err);
         if (r >= 0 && str_eq(domain.guest.state, "running"))
                 r = note_pause(j, m, true, err) ?: act(j, m->disks[0], "suspend", 0, err);
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = act(j, d, "pivot", 0, err);
+                r = act_on_copy(j, d, "pivot", err);
         return r < 0 ? r : settle(j, m, sides, err);
 }
 

@@ -265,7 +265,7 @@ class Libvirt(WithLibvirt, DaemonTest):
 
     def test_a_copy_that_ends_between_two_calls_is_reported_as_failed(self):
         self.boot(self.volid)
-        for point in ("move.speed", "move.ready"):
+        for point in ("move.speed", "move.ready", "guest.libvirt.before.pivot"):
             self.restart(f"{point}=stop@1")
             upid = self.begin_slowly(self.volid, "two")
             release = threading.Thread(target=self.release, args=(upid,))  # storaged may stop before it answers
@@ -277,6 +277,29 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.assertIn("failed or was cancelled", self.failure(upid), point)
             self.domain_runs_on(self.only_copy_is(self.volid))
         self.power_off(self.volid)
+
+    def test_the_guest_is_not_switched_to_a_copy_that_has_replaced_ours(self):
+        self.boot(self.volid)
+        for point in ("move.ready", "guest.libvirt.done.suspend"):
+            self.restart(f"{point}=stop@1")
+            upid = self.begin(self.volid, "two")
+            self.wait_stopped(point)
+            self.virsh("blockjob", "web", "vda", "--abort")
+            self.virsh("blockcopy", "web", "vda", f"{self.tmp}/{point}.raw", "--transient-job", "--wait")
+            os.kill(self.d.pid, signal.SIGCONT)
+            self.assertIn("failed or was cancelled", self.failure(upid), point)
+            self.virsh("blockjob", "web", "vda", "--abort")  # fails if storaged has ended that job
+            self.domain_runs_on(self.only_copy_is(self.volid))
+        self.power_off(self.volid)
+
+    def test_a_limit_that_libvirt_keeps_refusing_is_logged(self):
+        self.boot(self.volid)
+        self.restart("guest.libvirt.before.speed=error:5")
+        upid = self.begin_slowly(self.volid, "two")
+        self.release(upid)
+        wait_until(lambda: "keeps its old bandwidth limit" in str(self.d.get(self.d.task(upid) + "/log")), "a line in the log", PATIENCE)
+        self.d.delete(self.d.task(upid))
+        self.domain_runs_on(self.only_copy_is(self.volid))
 
     def test_a_limit_that_libvirt_has_missed_is_sent_again(self):
         self.boot(self.volid)
