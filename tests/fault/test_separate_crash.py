@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A separation is interrupted before and after each step of its journal; then it is continued, or aborted."""
 import os
+import signal
 import sys
 import unittest
 import urllib.parse
@@ -134,6 +135,30 @@ class Killed(Crashes):
     def test_abort_after_each_step(self):
         self.begin()
         self.abort_at_each_step()
+
+    def with_late_node(self, phase):
+        """The node's cluster file system stands still while storage.cfg is written."""
+        self.first.d.stop()
+        self.first.boot(env={"STORAGED_FAULTS": "config.before-write=stop@1"})
+        self.wait_cluster(self.nodes)
+        d, clusterfs = self.first.d, self.node.running["clusterfs"]
+        upid = d.post(f"{self.url}/{phase}", **self.params(phase))
+        wait_until(lambda: is_stopped(d.pid), "the write of storage.cfg", PATIENCE)
+        clusterfs.send_signal(signal.SIGSTOP)
+        try:
+            os.kill(d.pid, signal.SIGCONT)
+            wait_until(lambda: any("waiting for node" in row["t"] or "TASK " in row["t"] for row in d.get(d.task(upid) + "/log")),
+                       "the task waits or ends", PATIENCE, 0.1)
+        finally:
+            clusterfs.send_signal(signal.SIGCONT)
+        self.assertEqual(d.wait_task(upid, PATIENCE)["exitstatus"], "OK")
+
+    def test_the_node_reads_storage_cfg_late(self):
+        self.begin()
+        self.with_late_node("prepare")
+        self.run_until("verify")
+        self.with_late_node("abort")
+        self.check_undone()
 
     def test_with_a_quorum_device(self):
         self.begin(device=True)

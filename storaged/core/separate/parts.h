@@ -103,6 +103,8 @@ bool side_lists(const StorageConfig *s, const char *node);
 bool side_is_provable(const StorageConfig *s);
 bool side_has_sessions(const Job *j, const SeparateStorage *row);
 int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err);
+/* Waits until the node knows that it may use the storage: it reads our change of storage.cfg a moment later. */
+int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_error *err);
 /* The members other than `node` that the storage (NULL: any) is for. */
 int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err);
 /* Rereads storage.cfg, and appends each wanted storage (is_wanted NULL: all) that `rows` lacks. */

@@ -5,8 +5,11 @@
  */
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
+#include "core/members/runtime.h"
 #include "core/separate/parts.h"
 #include "core/storage/definition.h"
+
+#define SPREAD_TIMEOUT_S 30
 
 bool side_lists(const StorageConfig *s, const char *node)
 {
@@ -147,6 +150,39 @@ int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed,
         return r < 0 ? r : set_nodes(j, id, &nodes, err);
 }
 
+typedef struct Listing {
+        const char *node, *id;
+        bool is_logged;
+} Listing;
+
+/* Any other failure is left to the call that needs the storage. */
+static int check_listed(Job *j, void *listing, struct storaged_error *err)
+{
+        Listing *l = listing;
+        const NodeCall call = { l->node, "GET", { "storage" }, .query = { { "storage", l->id } } };
+        AUTO_JSON *rows = NULL;
+        int r = job_node_call(j, &call, &rows, err);
+
+        if (r < 0 ? r != -ENOENT : json_get_bool(json_find_row(rows, "storage", l->id), "enabled", false))
+                return 0;
+        if (!l->is_logged)
+                job_log(j, "  waiting for node %s to read the definition of storage '%s'", l->node, l->id);
+        l->is_logged = true;
+        return error_set(err, -ETIMEDOUT,
+                         "node '%s' has not read the new definition of storage '%s': check its cluster file system, "
+                         "then repeat the command",
+                         l->node, l->id);
+}
+
+int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, id);
+
+        if (!side_is_provable(s) || !side_lists(s, node))
+                return 0;
+        return job_retry(j, SPREAD_TIMEOUT_S, check_listed, &(Listing) { .node = node, .id = id }, err);
+}
+
 int sides_split(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
@@ -170,6 +206,8 @@ int sides_join(Job *j, void *separation, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
                 if (s->storages.items[i].is_listed)
                         r = side_set_listed(j, s, s->storages.items[i].id, true, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                r = side_wait_listed(j, s->node, s->storages.items[i].id, err);
         return r;
 }
 

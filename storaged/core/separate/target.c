@@ -252,6 +252,8 @@ int target_define(Job *j, void *separation, struct storaged_error *err)
                 if (r >= 0)
                         r = define(j, definition_add, &s->target, s->request, NULL, err);
         }
+        if (r >= 0)
+                r = side_wait_listed(j, s->node, s->target.storage, err);
         if (r >= 0) /* activates it */
                 r = list_content(j, s, NULL, err);
         return r < 0 ? r : separation_found(s, "storage '%s' is active on node %s", s->target.storage, s->node);
