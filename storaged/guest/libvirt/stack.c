@@ -234,6 +234,13 @@ static int op_speed(Stack *s)
         return 0;
 }
 
+/* libvirt names a job only by its disk, so somebody's block copy may have taken the place of our job. */
+static bool is_foreign_copy(const Stack *s, const virDomainBlockJobInfo *job)
+{
+        return job->type == VIR_DOMAIN_BLOCK_JOB_TYPE_COPY && xml_child(s->top, "mirror") &&
+               !str_eq(get_path(xml_child(s->top, "mirror")), s->parking[1]);
+}
+
 /* libvirt refuses while the job is on standby, or is already ending. The layers show what came of it. */
 static int end_job(Stack *s, bool pivots)
 {
@@ -241,7 +248,7 @@ static int end_job(Stack *s, bool pivots)
                 virDomainBlockJobInfo job = { 0 };
                 int r = read_job(s, &job);
 
-                if (r < 0 || job.type == 0)
+                if (r < 0 || job.type == 0 || (pivots && is_foreign_copy(s, &job)))
                         return r;
                 if (!pivots || is_ready(s))
                         (void) virDomainBlockJobAbort(s->domain, s->disk,

@@ -195,6 +195,19 @@ class Backups(SnapshotCase):
         self.assertIn(guest.disk, guest.virsh("domblklist"))
         self.stop_and_check(guest)
 
+    def test_the_guest_is_not_switched_to_a_copy_that_has_replaced_the_merge(self):
+        self.add_files()
+        guest = self.guest(Domain)
+        self.snapshot(guest, "add", "s1")
+        pid = self.stop_at("merge.started", f"pvesm snapshot remove {guest.volume} s1")
+        self.addCleanup(self.restart_storaged)
+        guest.virsh("blockjob", "vda --abort")
+        guest.virsh("blockcopy", "vda /mnt/files/copy.qcow2 --transient-job --wait")
+        self.run_on(1, f"kill -CONT {pid}")
+        self.wait_settled()
+        self.assertIn(guest.disk, guest.virsh("domblklist"))
+        self.stop_and_check(guest)
+
     def test_a_change_waits_for_a_backup_that_began_in_its_middle(self):
         guest = self.guest(Domain)
         self.die_at("snap.unpinning", f"pvesm snapshot add {guest.volume} s1")
