@@ -14,9 +14,10 @@
 #define SILENCE_USEC (10 * USEC_PER_SEC)
 
 typedef struct HaPresence {
-        json_object *beats; /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
-        json_object *seen;  /* {SUBJECT: {"value", "usec"}} */
-        uint64_t alive;     /* a bit for each member, to notice changes */
+        json_object *beats;  /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
+        json_object *seen;   /* {SUBJECT: {"value", "usec"}} */
+        json_object *fenced; /* core/nodes/fenced.h */
+        uint64_t alive;      /* a bit for each member, to notice changes */
         uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
 } HaPresence;
 
@@ -27,6 +28,7 @@ void ha_presence_close(Core *c)
         if (p) {
                 json_object_put(p->beats);
                 json_object_put(p->seen);
+                json_object_put(p->fenced);
         }
         free(p);
 }
@@ -51,7 +53,10 @@ uint64_t ha_presence_get_beat(const Core *c, const char *node)
         return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
 }
 
-/* A manager stays in office, because a new one starts each wait again. */
+/*
+ * A manager stays in office, because a new one starts each wait again. A fenced node is passed over: it could neither
+ * fence another node nor end its own fence.
+ */
 const char *ha_presence_get_manager(const Core *c)
 {
         size_t n = 0;
@@ -61,7 +66,7 @@ const char *ha_presence_get_manager(const Core *c)
         for (size_t i = 0; membership_is_majority(c->members) && i < n; i++) {
                 const char *node = members[i].name;
 
-                if (!ha_presence_is_alive(c, node))
+                if (!ha_presence_is_alive(c, node) || fenced_has(c->ha->fenced, node))
                         continue;
                 if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
                         return node;
@@ -100,8 +105,12 @@ static void elect(Core *c)
         bool is_manager = str_eq(ha_presence_get_manager(c), c->node), was_manager = p->manager_usec > 0;
         uint64_t alive = 0;
 
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; i < n; i++) {
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
+                /* Or its last sign of life would unseat its successor when it returns. */
+                if (!members[i].is_online && get_beat(c, members[i].name))
+                        json_object_object_del(get_beat(c, members[i].name), "manager");
+        }
         if (is_manager != was_manager)
                 p->manager_usec = is_manager ? now_usec() : 0;
         if (is_manager != was_manager || (is_manager && alive != p->alive))
@@ -130,6 +139,18 @@ static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
         }
         p->read_usec = began;
         return 0;
+}
+
+/* A damaged record must not stop the election, so the last reading stays. */
+static void read_fenced(Job *j, HaPresence *p)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *record = NULL;
+
+        if (job_record_read(j, RECORD_FENCED, NULL, &record, &ignored) < 0)
+                return;
+        json_object_put(p->fenced);
+        p->fenced = json_object_get(json_get(record, "nodes"));
 }
 
 static int write_beat(Job *j, HaPresence *p, struct storaged_error *err)
@@ -211,6 +232,7 @@ static int beat(Job *j, void *data, struct storaged_error *err)
                 ?: read_beats(j, c->ha, err);
         if (r < 0)
                 return r;
+        read_fenced(j, c->ha);
         elect(c);
         return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
 }

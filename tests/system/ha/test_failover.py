@@ -86,6 +86,20 @@ class Faults(Case):
             self.wait_runs(name, *self.others(dead))  # sooner than the locks expire
         self.assertEqual(self.read_failover(self.manager())[0]["exitstatus"], "OK")
 
+    def test_a_manager_that_returns_leaves_its_successor_in_office(self):
+        self.add_guests(web=self.n1)
+        for n in self.others(self.n1):
+            n.d.stop()
+        self.wait(lambda: self.stored("beats/n1").get("manager"), "n1, the first in an election, is the manager")
+        for n in self.others(self.n1):
+            n.start()
+        self.n1.lose_power()
+        self.wait_runs("web", self.n2, self.n3)
+        successor = self.manager()
+        self.n1.power_on()
+        self.wait_up(self.n1)
+        self.assertIs(self.manager(), successor)
+
     def test_a_manager_that_hangs_loses_the_locks_of_a_failover_and_writes_nothing_later(self):
         self.add_guests(web=self.n3)
         self.n2.d.stop()  # so that n1 is the manager

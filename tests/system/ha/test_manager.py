@@ -57,6 +57,20 @@ class Manager(FenceCase):
         wait_until(lambda: self.get(guest)["owner"] == "n2", "the guest has a new owner", 60)
         self.assertEqual(self.get(guest)["state"], "started")
 
+    def test_a_fenced_node_is_not_the_manager(self):
+        """It could neither fence another node nor end its own fence."""
+        def managers():
+            return [n for n in self.nodes if self.get("beats/" + n.name).get("manager")]
+        Path(self.n2.pve, "ha").mkdir(exist_ok=True)
+        Path(self.n2.pve, "ha/resources.cfg").write_text("vm: web\n")
+        for n in self.n2, self.n3:
+            n.d.stop()
+        wait_until(lambda: self.n1 in managers(), "n1 is the manager", 60)
+        for n in self.n2, self.n3:
+            n.start()
+        self.put("../fencing/state", nodes={"n1": {"state": "fenced", "boot": "earlier", "automatic": 1, "storages": {}}})
+        wait_until(lambda: managers() in ([self.n2], [self.n3]), "another node is the manager", 60)
+
 
 if __name__ == "__main__":
     main(namespace=True)
