@@ -155,7 +155,6 @@ typedef struct Listing {
         bool is_logged;
 } Listing;
 
-/* Any other failure is left to the call that needs the storage. */
 static int check_listed(Job *j, void *listing, struct storaged_error *err)
 {
         Listing *l = listing;
@@ -163,7 +162,9 @@ static int check_listed(Job *j, void *listing, struct storaged_error *err)
         AUTO_JSON *rows = NULL;
         int r = job_node_call(j, &call, &rows, err);
 
-        if (r < 0 ? r != -ENOENT : json_get_bool(json_find_row(rows, "storage", l->id), "enabled", false))
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (json_get_bool(json_find_row(rows, "storage", l->id), "enabled", false))
                 return 0;
         if (!l->is_logged)
                 job_log(j, "  waiting for node %s to read the definition of storage '%s'", l->node, l->id);
