@@ -66,14 +66,18 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
                 struct storaged_error *err)
 {
         HaAgent *a = job_get_core(j)->ha_agent;
-        bool is_down = n->state == HA_NODE_DOWN && str_eq(n->boot_id, a->boot_id);
         unsigned real_s = 0;
         uint64_t asked_usec;
         int r = 0;
 
-        if (!is_down && n->watchdog_s > 0 && wanted_s > n->watchdog_s && str_eq(n->boot_id, a->boot_id))
+        /* Only a reboot ends that state. A node that was reset with the lock would hold up the others. */
+        if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
+                *ret = HA_JOIN_REBOOT;
+                return 0;
+        }
+        if (n->watchdog_s > 0 && wanted_s > n->watchdog_s && str_eq(n->boot_id, a->boot_id))
                 r = write_join(j, a, wanted_s, ret, err);
-        if (r >= 0 && !is_down && wanted_s > 0)
+        if (r >= 0 && wanted_s > 0)
                 r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, err);
         asked_usec = now_usec();
         if (r >= 0)
