@@ -53,11 +53,8 @@ uint64_t ha_presence_get_beat(const Core *c, const char *node)
         return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
 }
 
-/*
- * A manager stays in office, because a new one starts each wait again. A fenced node is passed over: it could neither
- * fence another node nor end its own fence.
- */
-const char *ha_presence_get_manager(const Core *c)
+/* A manager stays in office, because a new one starts each wait again. */
+static const char *choose_among(const Core *c, bool is_fenced)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
@@ -66,13 +63,19 @@ const char *ha_presence_get_manager(const Core *c)
         for (size_t i = 0; membership_is_majority(c->members) && i < n; i++) {
                 const char *node = members[i].name;
 
-                if (!ha_presence_is_alive(c, node) || fenced_has(c->ha->fenced, node))
+                if (!ha_presence_is_alive(c, node) || fenced_has(c->ha->fenced, node) != is_fenced)
                         continue;
                 if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
                         return node;
                 first = first ?: node;
         }
         return first;
+}
+
+/* A fenced node is the last resort: it can switch the power and raise alarms, but can neither fence nor unfence. */
+const char *ha_presence_get_manager(const Core *c)
+{
+        return choose_among(c, false) ?: choose_among(c, true);
 }
 
 uint64_t ha_presence_get_manager_usec(const Core *c)
@@ -107,8 +110,8 @@ static void elect(Core *c)
 
         for (size_t i = 0; i < n; i++) {
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
-                /* Or its last sign of life would unseat its successor when it returns. */
-                if (!members[i].is_online && get_beat(c, members[i].name))
+                /* A node that has left the majority has lost the office, whatever its last sign of life says. */
+                if (membership_is_majority(c->members) && !members[i].is_online && get_beat(c, members[i].name))
                         json_object_object_del(get_beat(c, members[i].name), "manager");
         }
         if (is_manager != was_manager)

@@ -204,6 +204,24 @@ class Faults(Case):
         self.assertIn(("HA_NODE_SIDELINED", "n3"), self.problems(self.n1))
 
 
+class ShortOutage(Case):
+    fence_delay_s = watchdog_s = 60
+
+    def test_a_node_that_was_cut_off_leaves_the_manager_in_office(self):
+        self.add_guests(web=self.n3)
+        self.n1.d.stop()
+        self.wait(lambda: any(self.stored(f"beats/{n.name}").get("manager") for n in self.others(self.n1)), "n2 or n3 is the manager")
+        self.n1.start()
+        manager = self.manager()
+        self.n1.stop_network()
+        self.wait(lambda: not self.n1.quorate(), "n1 has lost the others")
+        self.n1.start_network()
+        self.wait(self.n1.is_writable, "n1 is back")
+        beats = set()
+        self.wait(lambda: beats.add(self.stored("beats/n1").get("usec")) or len(beats) > 2, "n1 has held an election")
+        self.assertIs(self.manager(), manager)
+
+
 class Requests(Case):
     def test_failed_starts_end_in_the_state_error_and_fence_nobody(self):
         self.add_guests(web=self.n1)

@@ -57,7 +57,7 @@ class Manager(FenceCase):
         wait_until(lambda: self.get(guest)["owner"] == "n2", "the guest has a new owner", 60)
         self.assertEqual(self.get(guest)["state"], "started")
 
-    def test_a_fenced_node_is_not_the_manager(self):
+    def test_a_fenced_node_is_the_manager_only_if_no_other_is_left(self):
         """It could neither fence another node nor end its own fence."""
         def managers():
             return [n for n in self.nodes if self.get("beats/" + n.name).get("manager")]
@@ -70,6 +70,9 @@ class Manager(FenceCase):
             n.start()
         self.put("../fencing/state", nodes={"n1": {"state": "fenced", "boot": "earlier", "automatic": 1, "storages": {}}})
         wait_until(lambda: managers() in ([self.n2], [self.n3]), "another node is the manager", 60)
+        for n in self.n2, self.n3:
+            n.d.stop()
+        wait_until(lambda: self.n1 in managers(), "n1 is the manager again", 60)
 
 
 if __name__ == "__main__":
