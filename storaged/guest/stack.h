@@ -11,9 +11,9 @@
  *             With "links" reversed, it returns to the paths
  *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
  *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
- *   job       → {"state": running, ready or ended, "done", "total", "error"?}
+ *   job       the commit into "base" → {"state": running, ready or ended, "done", "total", "error"?}
  *   speed     changes "speed"
- *   pivot     switches to the base of a commit that is ready
+ *   pivot     switches to "base", once the commit into it is ready
  *   tidy      cancels the commit, and closes what the guest no longer uses
  *   state     → {"status": running, paused, or another word}
  *   pause, resume

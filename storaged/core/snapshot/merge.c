@@ -72,7 +72,7 @@ static int follow(Commit *m, json_object **job)
                 int r;
 
                 json_object_put(TAKE(*job));
-                r = change_ask(m->job, m->change, m->disk, "job", json_object_new_object(), job, m->err);
+                r = change_ask(m->job, m->change, m->disk, "job", TEXTS("base", m->base->link), job, m->err);
                 if (r < 0 || !str_eq(json_get_string(*job, "state"), "running"))
                         return r;
                 done = json_get_uint(*job, "done", 0);
@@ -93,7 +93,8 @@ static int pivot(Commit *m)
         int r = keep_speed(m, m->first_pass = 1)
                         ?: job_lock_storage(m->job, m->disk->storage, LOCK_WAIT_USEC, &c->lock, m->err);
 
-        return r ?: change_pause(m->job, c, m->err) ?: change_tell(m->job, c, m->disk, "pivot", m->err);
+        r = r ?: change_pause(m->job, c, m->err);
+        return r ?: change_ask(m->job, c, m->disk, "pivot", TEXTS("base", m->base->link), NULL, m->err);
 }
 
 static int commit(Commit *m)

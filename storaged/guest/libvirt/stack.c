@@ -119,6 +119,14 @@ static bool is_ready(const Stack *s)
         return str_eq(xml_get(xml_child(s->top, "mirror"), "ready"), "yes");
 }
 
+/* libvirt names a job only by its disk, so another one may have replaced ours, which writes to `target`. */
+static bool is_replaced(const Stack *s, const char *target)
+{
+        const xmlNode *mirror = xml_child(s->top, "mirror");
+
+        return mirror && !str_eq(get_path(mirror), target);
+}
+
 static int op_check(Stack *s)
 {
         AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
@@ -222,6 +230,8 @@ static int op_job(Stack *s)
 
         if (r < 0)
                 return r;
+        if (is_replaced(s, json_get_string(s->args, "base")))
+                job = (virDomainBlockJobInfo) { 0 };
         *s->ret = TEXTS("state", job.type == 0 ? "ended" : is_ready(s) ? "ready" : "running");
         return json_add_uint(*s->ret, "done", job.cur) ?: json_add_uint(*s->ret, "total", job.end);
 }
@@ -234,32 +244,28 @@ static int op_speed(Stack *s)
         return 0;
 }
 
-/* libvirt names a job only by its disk, so somebody's block copy may have taken the place of our job. */
-static bool is_foreign_copy(const Stack *s, const virDomainBlockJobInfo *job)
-{
-        return job->type == VIR_DOMAIN_BLOCK_JOB_TYPE_COPY && xml_child(s->top, "mirror") &&
-               !str_eq(get_path(xml_child(s->top, "mirror")), s->parking[1]);
-}
-
-/* libvirt refuses while the job is on standby, or is already ending. The layers show what came of it. */
-static int end_job(Stack *s, bool pivots)
+/*
+ * Pivots to `target`; NULL: cancels the job. libvirt refuses while the job is on standby, or is already ending. The
+ * layers show what came of it.
+ */
+static int end_job(Stack *s, const char *target)
 {
         for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
                 virDomainBlockJobInfo job = { 0 };
                 int r = read_job(s, &job);
 
-                if (r < 0 || job.type == 0 || (pivots && is_foreign_copy(s, &job)))
+                if (r < 0 || job.type == 0 || (target && is_replaced(s, target)))
                         return r;
-                if (!pivots || is_ready(s))
+                if (!target || is_ready(s))
                         (void) virDomainBlockJobAbort(s->domain, s->disk,
-                                                      pivots ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
+                                                      target ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
         }
         return error_set(s->err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", s->disk);
 }
 
 static int op_pivot(Stack *s)
 {
-        return end_job(s, true);
+        return end_job(s, json_get_string(s->args, "base") ?: "");
 }
 
 /* --- parking */
@@ -323,11 +329,12 @@ int stack_protect(const xmlNode *disk, struct storaged_error *err)
 static int unpark(Stack *s)
 {
         const unsigned flags = VIR_DOMAIN_BLOCK_COMMIT_ACTIVE | VIR_DOMAIN_BLOCK_COMMIT_SHALLOW;
-        int r = 0;
+        AUTO(freep) char *below = NULL; /* a copy, because end_job() reads the disk anew */
+        int r = str_set(&below, get_path(xml_child(s->top, "backingStore")));
 
-        if (is_parked(s))
+        if (r >= 0 && is_parked(s))
                 r = check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay")
-                            ?: end_job(s, true);
+                            ?: end_job(s, below);
         if (r >= 0 && is_parked(s))
                 return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s->parking); i++)
@@ -355,7 +362,7 @@ static int copy_onto_links(Stack *s)
         text = xml_to_text(doc);
         r = virDomainBlockCopy(s->domain, s->disk, text, NULL, 0,
                                VIR_DOMAIN_BLOCK_COPY_SHALLOW | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
-        r = check_call(s, r, "reopen the disk") ?: end_job(s, true);
+        r = check_call(s, r, "reopen the disk") ?: end_job(s, s->parking[1]);
         if (r >= 0 && !str_eq(get_path(s->top), s->parking[1]))
                 return error_set(s->err, -EIO, "libvirt can't reopen the disk %s: see its log", s->disk);
         return r;
@@ -444,7 +451,7 @@ static int refuse_foreign_overlay(const Stack *s)
 
 static int op_tidy(Stack *s)
 {
-        int r = virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, false);
+        int r = virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, NULL);
 
         return r ?: unpark(s);
 }

@@ -195,18 +195,27 @@ class Backups(SnapshotCase):
         self.assertIn(guest.disk, guest.virsh("domblklist"))
         self.stop_and_check(guest)
 
-    def test_the_guest_is_not_switched_to_a_copy_that_has_replaced_the_merge(self):
-        self.add_files()
+    def replace_the_merge(self, command, options):
         guest = self.guest(Domain)
-        self.snapshot(guest, "add", "s1")
-        pid = self.stop_at("merge.started", f"pvesm snapshot remove {guest.volume} s1")
+        for name in "s1", "s2":
+            self.snapshot(guest, "add", name)
+        pid = self.stop_at("merge.started", f"pvesm snapshot remove {guest.volume} s2")
         self.addCleanup(self.restart_storaged)
         guest.virsh("blockjob", "vda --abort")
-        guest.virsh("blockcopy", "vda /mnt/files/copy.qcow2 --transient-job --wait")
+        self.run_on(1, f"lvextend -L +128M ibm/snap_vm-{self.vmid}-disk-0_s1.qcow2")  # room for a commit into it
+        guest.virsh(command, f"vda {options} --wait")
         self.run_on(1, f"kill -CONT {pid}")
+        wait_until(lambda: "it was cancelled" in self.run_on(1, "cat /run/command.log"), "the removal fails", PATIENCE, 1)
         self.wait_settled()
         self.assertIn(guest.disk, guest.virsh("domblklist"))
         self.stop_and_check(guest)
+
+    def test_the_guest_is_not_switched_to_a_copy_that_has_replaced_the_merge(self):
+        self.add_files()
+        self.replace_the_merge("blockcopy", "/mnt/files/copy.qcow2 --transient-job")
+
+    def test_the_guest_is_not_switched_by_a_commit_that_has_replaced_the_merge(self):
+        self.replace_the_merge("blockcommit", "--active")
 
     def test_a_change_waits_for_a_backup_that_began_in_its_middle(self):
         guest = self.guest(Domain)
