@@ -70,7 +70,7 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
         uint64_t asked_usec;
         int r = 0;
 
-        /* Only a reboot ends that state. A node that was reset with the lock would hold up the others. */
+        /* A node stays down until it reboots. It must not take the HA lock, which its reset would leave behind. */
         if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
                 *ret = HA_JOIN_REBOOT;
                 return 0;

@@ -144,7 +144,7 @@ static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
         return 0;
 }
 
-/* A damaged record must not stop the election, so the last reading stays. */
+/* A damaged record must not stop the election, so the previous list is kept. */
 static void read_fenced(Job *j, HaPresence *p)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

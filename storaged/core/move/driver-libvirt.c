@@ -22,7 +22,7 @@
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
 #define END_RETRY_USEC (100 * USEC_PER_MSEC)
-#define REFUSALS_TO_REPORT 5 /* more than a copy that has ended gives before the next poll */
+#define REFUSALS_TO_REPORT 5 /* a few are normal when a copy has just ended */
 
 /* What libvirt says about a guest. Zeroed: the domain no longer exists. */
 typedef struct Domain {
@@ -269,8 +269,11 @@ static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *e
 static int check_copy(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain domain = { 0 };
+        int r = read_running(j, d, &domain, err);
 
-        return read_running(j, d, &domain, err) ?: our_copy(&domain, d) ? 0 : fail_ended(d, err);
+        if (r < 0)
+                return r;
+        return our_copy(&domain, d) ? 0 : fail_ended(d, err);
 }
 
 /* libvirt names a job only by its disk, so the call would also reach a job that has replaced ours. */

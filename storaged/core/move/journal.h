@@ -65,7 +65,7 @@ typedef struct MoveDisk {
         bool is_full_size;     /* that can't grow any more */
         uint64_t tight_room;   /* the room that a copy may have run out of since it was last seen; 0: none */
         unsigned n_restarts;   /* of a copy that has run out of room */
-        unsigned n_refusals;   /* of a change to its copy's speed, in a row */
+        unsigned n_refusals;   /* consecutive failures to set its copy's speed */
 } MoveDisk;
 
 /* The progress of a whole request, in bytes of its volumes. The total is known before the first one is copied. */
