@@ -226,31 +226,62 @@ class OntoLun(Story, LabCase):
         self.finish()
 
 
-class PowerCuts(Story, LabCase):
-    """Up to the change of corosync.conf, which a lab node would lose with its power. test_separate_crash.py goes on from there."""
-    KIND = "sc"
+class PowerCuts(Story):
+    """Up to the change of corosync.conf, which a lab node would lose with its power. test_separate_crash.py goes on from there.
+
+    Each power cut takes a minute, so they are spread over three labs."""
+    EARLY = 6  # steps
 
     def interrupt(self, point, words):
         self.cut_power_at(point, words)
         self.must(2, "rm -rf /etc/pve/priv/lock/storaged-separate")  # OntoLun waits the two minutes until it expires
         self.tell("during", f"n1 lost its power at {point}")
 
-    def test_power_cut_at_each_step_then_abort(self):
+    def interrupt_steps(self, which):
+        """Cuts the power after each step in this slice of the plan."""
         self.begin()
         options = f"n3 --storage solo {self.own_export()}"
         arguments = {"prepare": options, "isolate": "n3 --confirm n3"}
         steps = list(itertools.takewhile(lambda step: step["name"] != "vote", self.pvesm(1, f"separate plan {options}")["steps"]))
-        for phase, group in itertools.groupby(steps, lambda step: step["phase"]):
+        self.assertTrue(steps[which])
+        for phase, group in itertools.groupby(steps[:which.stop], lambda step: step["phase"]):
             words = f"{phase} {arguments.get(phase, 'n3')}"
             for step in group:
-                self.interrupt(step["name"] + ".after", words)
+                if step in steps[which]:
+                    self.interrupt(step["name"] + ".after", words)
             if phase != "isolate":
                 self.separate(words, n=2)
-        for name in ("qdevice", "cut-off", "release", "nodes", "move", "storage"):
-            self.interrupt(name + ".undo", "abort n3")
+
+    def abort(self):
         self.separate("abort n3")
         self.assertEqual(tuple(g.volume().split(":")[0] for g in self.leaving), SHARED)
         self.tell("after", f"every byte is right, after {[guest.stop_and_check() for guest in (*self.leaving, *self.staying)]} writes")
+
+
+class EarlyPowerCuts(PowerCuts, LabCase):
+    KIND = "sc"
+
+    def test_power_cut_at_each_early_step_then_abort(self):
+        self.interrupt_steps(slice(self.EARLY))
+        self.abort()
+
+
+class LatePowerCuts(PowerCuts, LabCase):
+    KIND = "sc"
+
+    def test_power_cut_at_each_late_step_then_abort(self):
+        self.interrupt_steps(slice(self.EARLY, None))
+        self.abort()
+
+
+class AbortPowerCuts(PowerCuts, LabCase):
+    KIND = "sc"
+
+    def test_power_cut_at_each_step_of_an_abort(self):
+        self.interrupt_steps(slice(-1, None))
+        for name in ("qdevice", "cut-off", "release", "nodes", "move", "storage"):
+            self.interrupt(name + ".undo", "abort n3")
+        self.abort()
 
 
 if __name__ == "__main__":
