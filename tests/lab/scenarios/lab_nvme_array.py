@@ -114,7 +114,8 @@ class Alone(ArrayStory, LabCase):
         self.sh(f"pvesm set san --dhchap-secret {secret('newer')} --force")
         self.assertIn("NVME_OLD_SECRET", self.on(1, "pvesm doctor --output-format json")[1])
         self.allow(1, dhchap_key="newer")
-        wait_until(lambda: self.sh("cat /sys/class/nvme/*/dhchap_secret").split() == [secret("newer")] * 2, "the new secret", SLOW, 1)
+        secrets = "cat /sys/class/nvme/*/dhchap_secret || true"  # controllers come and go; cat's error is part of the output
+        wait_until(lambda: self.sh(secrets).split() == [secret("newer")] * 2, "the new secret", SLOW, 1)
         node.freeze(self.lab, self.SERVER)
         self.wait_state("unresponsive")
         self.check_status_time(alive)
