@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void) join_decode_base64(text, &bytes);
         (void) join_parse_token(encoded, &token, NULL);
         if (coroconf_parse_link("link0", text, &link, NULL) == 0)
-                assert(!strpbrk(link.address, "{} \n"));
+                assert(strcspn(link.address, "{} \n") == strlen(link.address));
         (void) coroconf_is_alone(text);
         (void) coroconf_scan_version((const char *) data, size);
         if (coroconf_parse(text, &conf, NULL) < 0)

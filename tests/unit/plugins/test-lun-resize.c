@@ -34,6 +34,7 @@ static void set_size(uint64_t bytes)
         f = fopen(path, "we");
         assert_non_null(f);
         (void) fprintf(f, "%llu\n", (unsigned long long) bytes / 512);
+        /* cppcheck-suppress deallocuse ; 2.17 takes the argument of fclose() for a later use */
         assert_int_equal(fclose(f), 0);
 }
 
