@@ -53,6 +53,7 @@ void proc_result_deinit(ProcResult *r)
 
 /*
  * Our environment with LC_ALL=C.UTF-8, because output is parsed and shown. The strings still belong to the environment.
+ * NOTIFY_SOCKET is left out: systemd's own tools would report their exit status there, as if it were ours.
  */
 static char **environment_make(void)
 {
@@ -66,7 +67,8 @@ static char **environment_make(void)
         if (!env)
                 return NULL;
         for (size_t i = 0; i < n; i++)
-                if (!str_skip(environ[i], "LC_ALL=") && !str_skip(environ[i], "LANGUAGE="))
+                if (!str_skip(environ[i], "LC_ALL=") && !str_skip(environ[i], "LANGUAGE=") &&
+                    !str_skip(environ[i], "NOTIFY_SOCKET="))
                         env[k++] = environ[i];
         env[k] = lc_all;
         return env;

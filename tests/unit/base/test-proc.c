@@ -288,6 +288,18 @@ static void locale_is_fixed(void **state)
         (void) unsetenv("LC_ALL");
 }
 
+static void notify_socket_is_not_inherited(void **state)
+{
+        AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
+        ProcSpec spec = shell(SH("echo ${NOTIFY_SOCKET-unset}"));
+
+        (void) state;
+        (void) setenv("NOTIFY_SOCKET", "/nonexistent", 1);
+        assert_int_equal(run(&spec, &r), 0);
+        assert_string_equal(r.out, "unset\n");
+        (void) unsetenv("NOTIFY_SOCKET");
+}
+
 static void signals_are_reset(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
@@ -352,6 +364,7 @@ int main(void)
                 cmocka_unit_test(stdin_is_empty_by_default),
                 cmocka_unit_test(only_kept_descriptors_are_inherited),
                 cmocka_unit_test(locale_is_fixed),
+                cmocka_unit_test(notify_socket_is_not_inherited),
                 cmocka_unit_test(signals_are_reset),
                 cmocka_unit_test(own_process_group),
                 cmocka_unit_test(grandchild_is_not_waited_for),
