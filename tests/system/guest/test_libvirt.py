@@ -168,6 +168,9 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "start", "web")
         self.virsh(n1, "managedsave", "web")
         self.assertIn("n1", n2.d.pvesm("activate", self.volid, check=False).err)
+        n1.d.stop()
+        self.assertIn("storaged can't be asked", self.virsh(n1, "start", "web", check=False).err)
+        n1.start()
         self.virsh(n1, "start", "web")
         self.assertEqual(self.state(n1), "running (restored)")
 
@@ -175,7 +178,8 @@ class Libvirt(ClusterTest):
         n1.d.pvesm("deactivate", self.volid)
         n2.d.pvesm("activate", self.volid)
         n2.d.pvesm("deactivate", self.volid)
-        self.assertIn("another node may have changed it", self.virsh(n1, "start", "web", check=False).err)
+        for _ in range(2):  # a refusal keeps both the memory and the reason
+            self.assertIn("another node may have changed it", self.virsh(n1, "start", "web", check=False).err)
         self.virsh(n1, "start", "web", "--force-boot")
 
         # A file can be restored on another node, but then no longer on the first.
