@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <sys/file.h>
 
 #include <systemd/sd-daemon.h>
@@ -24,7 +25,8 @@ static int spawn(char **argv, int log)
         sigset_t all;
         int r;
 
-        (void) signal(SIGCHLD, SIG_IGN); /* nobody waits for it */
+        (void) signal(SIGCHLD, SIG_IGN);  /* nobody waits for it */
+        (void) unsetenv("NOTIFY_SOCKET"); /* systemd-run would report there as if it were storaged */
         (void) sigfillset(&all);
         (void) posix_spawn_file_actions_init(&actions);
         (void) posix_spawnattr_init(&attr);
