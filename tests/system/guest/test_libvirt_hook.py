@@ -76,6 +76,46 @@ class Hook(DaemonTest):
         for v in (ONE, TWO):
             self.nodes["n1"].post("/cluster/migrate", op=op, volume=v, **more)
 
+    def managed_save(self):
+        for name, text in (("run/libvirt/qemu/web.xml", "<domstatus><job async='save'/></domstatus>"), ("var/lib/libvirt/qemu/save/web.save", "")):
+            path = f"{self.tmp}/n1/{name}"
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            with open(path, "w", encoding="utf-8") as f:
+                f.write(text)
+        self.hook("n1", "stopped", "end", "-")
+
+    def restore(self):
+        """`restore` must not fail: libvirt 11.3 would delete the save."""
+        self.hook("n1", "restore", "begin", "-")
+        return self.hook("n1", "prepare", "begin", "-", check=False)
+
+    def test_memory_that_was_saved_without_storaged_keeps_its_disks(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.nodes["n1"].stop()
+        self.managed_save()
+        self.nodes["n1"] = Daemon(f"{self.tmp}/n1", node="n1")
+        self.daemons.append(self.nodes["n1"])
+        self.assertEqual(self.restore().rc, 0)
+        self.hook("n1", "release", "end", "failed")
+        self.assertEqual(self.held(), (["n1"], ["n1"]))
+        for verb in ("deactivate", "activate"):
+            self.nodes["n1"].pvesm(verb, ONE)
+            r = self.restore()
+            self.assertEqual(r.rc, 1)
+            self.assertIn("another node may have changed it", r.err)
+
+    def test_saved_memory_is_restored_on_a_local_storage(self):
+        self.top = self.tmp + "/own"
+        os.makedirs(self.top)
+        self.nodes["n1"].add_dir("own", self.top)
+        for i in range(2):
+            self.nodes["n1"].alloc("own", 100, f"vm-100-disk-{i}.raw")
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        self.hook("n1", "release", "end", "-")
+        r = self.restore()
+        self.assertEqual((r.rc, r.err), (0, ""))
+
     def test_a_guest_starts_on_one_node(self):
         self.hook("n1", "prepare", "begin", "-")
         self.assertEqual(self.held(), (["n1"], ["n1"]))
