@@ -104,6 +104,28 @@ class Hook(DaemonTest):
             self.assertEqual(r.rc, 1)
             self.assertIn("another node may have changed it", r.err)
 
+    def test_a_managed_save_without_a_note_keeps_its_disks(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        run("rm", "-r", f"{self.tmp}/n1/var/lib/storaged/saved")
+        self.hook("n1", "release", "end", "failed")
+        self.assertEqual(self.held(), (["n1"], ["n1"]))
+
+    def test_saved_memory_is_refused_after_the_guest_has_run(self):
+        """`virsh create` boots it, and leaves the managed save in place."""
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        self.hook("n1", "started", "begin", "-")
+        self.hook("n1", "release", "end", "-")
+        self.cli_refused(self.restore(), text="since its memory was saved")
+
+    def test_saved_memory_is_restored_on_a_volume_that_takes_no_lease(self):
+        self.nodes["n1"].pvesm("shared-volume", "add", ONE)
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        r = self.restore()
+        self.assertEqual((r.rc, r.err), (0, ""))
+
     def test_saved_memory_is_restored_on_a_local_storage(self):
         self.top = self.tmp + "/own"
         os.makedirs(self.top)
