@@ -93,7 +93,8 @@ class ZfsStory(TargetStory):
         """The host would hold the disk open."""
         self.use_stock_udev_rules()
         self.sh(f"""echo 'activation {{ monitoring = 0 }}' > /etc/lvm/lvm.conf; pvesm alloc tank 100 '' 16M; pvesm activate {DISK}
-                    vgcreate inside $(readlink -f $(pvesm path {DISK})); lvcreate -an -Zn -l1 inside; pvesm deactivate {DISK}
+                    vgcreate --dataalignment 1m inside $(readlink -f $(pvesm path {DISK})); lvcreate -an -Zn -l1 inside
+                    pvesm deactivate {DISK}
                     pvesm activate {DISK}; udevadm trigger -w -c add -s block; udevadm settle""")
         self.assertNotIn("inside", self.sh("dmsetup ls"))
         self.sh(f"pvesm deactivate {DISK}; pvesm free {DISK}")
