@@ -117,7 +117,10 @@ class Hook(DaemonTest):
         self.managed_save()
         self.hook("n1", "started", "begin", "-")
         self.hook("n1", "release", "end", "-")
-        self.cli_refused(self.restore(), text="since its memory was saved")
+        r = self.restore()
+        self.cli_refused(r, text="since its memory was saved")
+        os.unlink(r.err.split()[-1])  # as it advises for a start that failed
+        self.assertEqual(self.restore().rc, 0)
 
     def test_saved_memory_is_restored_on_a_volume_that_takes_no_lease(self):
         self.nodes["n1"].pvesm("shared-volume", "add", ONE)
