@@ -234,7 +234,8 @@ class PowerCuts(Story):
 
     def interrupt(self, point, words):
         self.cut_power_at(point, words)
-        self.must(2, "rm -rf /etc/pve/priv/lock/storaged-separate")  # OntoLun waits the two minutes until it expires
+        # n1 may have died with these locks. OntoLun waits the two minutes until they expire.
+        self.must(2, "cd /etc/pve/priv/lock && rm -rf storaged-separate file-storage_cfg")
         self.tell("during", f"n1 lost its power at {point}")
 
     def interrupt_steps(self, which):
