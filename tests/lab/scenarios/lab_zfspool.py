@@ -123,10 +123,8 @@ class Pool(ZfsStory, LabCase):
         self.check_status_time(alive)
         self.sh("pvesm list plain; dmsetup resume vdb vdc")
         self.set_leg("vdb", False)
-        wait_until(lambda: "device vdb" in self.on(1, "pvesm health tank")[1], "the failed device", SLOW, 1)
-        if not self.sh("cat /sys/module/zfs/version").startswith("2.1."):
-            self.sh("zpool reopen tank")  # later versions fault the device, but leave the pool ONLINE until then
         wait_until(lambda: "DEGRADED" in self.data("status --storage tank")[0].get("reason", ""), "a degraded pool", SLOW, 1)
+        wait_until(lambda: "device vdb" in self.on(1, "pvesm health tank")[1], "the failed device", SLOW, 1)
         self.set_leg("vdc", False)
         self.wait_state("inactive", "SUSPENDED")
         self.check_status_time(alive)
