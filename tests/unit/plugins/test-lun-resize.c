@@ -25,6 +25,7 @@ static void set_size(uint64_t bytes)
 {
         char path[SCRATCH_MAX + 32];
         FILE *f;
+        int r;
 
         (void) snprintf(path, sizeof(path), "%s/block", top);
         (void) mkdir(path, 0755);
@@ -34,8 +35,8 @@ static void set_size(uint64_t bytes)
         f = fopen(path, "we");
         assert_non_null(f);
         (void) fprintf(f, "%llu\n", (unsigned long long) bytes / 512);
-        /* cppcheck-suppress deallocuse ; 2.17 takes the argument of fclose() for a later use */
-        assert_int_equal(fclose(f), 0);
+        r = fclose(f);
+        assert_int_equal(r, 0);
 }
 
 int act_open_sys(const struct storaged_host *host)
