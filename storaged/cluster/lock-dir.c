@@ -200,9 +200,17 @@ static void note_open(LockDir *d)
                 d->note_fd = open(d->note, flags, 0600);
 }
 
+/* time() and the kernel's file times lag by up to a tick. The times of locks on clusterfs don't. */
+static void get_precise_times(struct timespec ret[2])
+{
+        (void) clock_gettime(CLOCK_REALTIME, &ret[0]);
+        ret[1] = ret[0];
+}
+
 static int note_write(LockDir *d, const char *path)
 {
         char text[FILEID_TEXT_MAX];
+        struct timespec now[2];
         int r = fault_point("lock.before-note");
 
         if (r >= 0)
@@ -210,8 +218,11 @@ static int note_write(LockDir *d, const char *path)
         if (r < 0)
                 return r;
         fileid_print(&d->id, text);
-        if (d->note_fd >= 0)
-                (void) fs_write_all(d->note_fd, text, strlen(text));
+        if (d->note_fd < 0)
+                return 0;
+        (void) fs_write_all(d->note_fd, text, strlen(text));
+        get_precise_times(now);
+        (void) futimens(d->note_fd, now);
         return 0;
 }
 
@@ -329,8 +340,7 @@ int lock_dir_renew(LockDir *d)
         guard = guard_take(d);
         if (!lock_dir_is_ours(d))
                 return -ESTALE;
-        (void) clock_gettime(CLOCK_REALTIME, &now[0]);
-        now[1] = now[0];
+        get_precise_times(now);
         if (utimensat(AT_FDCWD, d->path, now, AT_SYMLINK_NOFOLLOW) < 0)
                 return -errno;
         d->alive_usec = begun_usec;
@@ -381,7 +391,7 @@ static bool is_as_noted(const char *path, const char *note)
 
         if (lstat(path, &lock) < 0 || lstat(note, &noted) < 0)
                 return false;
-        age = time(NULL) - lock.st_mtim.tv_sec;
+        age = (time_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC) - lock.st_mtim.tv_sec;
         delay = noted.st_mtim.tv_sec - lock.st_mtim.tv_sec;
         return delay >= 0 && delay <= NOTE_DELAY_SEC && age >= 0 && age < LOCK_LIFE_SEC - MARGIN_SEC;
 }

@@ -39,6 +39,7 @@ typedef struct Fixture {
 
 static int mkdir_error;
 static atomic_bool is_hanging;
+static _Atomic uint64_t last_mkdir_usec;
 int __real_mkdir(const char *path, mode_t mode);
 int __wrap_mkdir(const char *path, mode_t mode);
 int __wrap_mkdir(const char *path, mode_t mode)
@@ -49,6 +50,7 @@ int __wrap_mkdir(const char *path, mode_t mode)
                 errno = mkdir_error;
                 return -1;
         }
+        last_mkdir_usec = clock_usec(CLOCK_REALTIME);
         return __real_mkdir(path, mode);
 }
 
@@ -62,6 +64,15 @@ int __wrap_statfs(const char *path, struct statfs *st)
         if (looks_like_fuse)
                 st->f_type = FUSE_SUPER_MAGIC;
         return r;
+}
+
+/* time() advances with the kernel's tick, so it is a second behind clock_gettime() at the start of every second. */
+static bool time_lags;
+time_t __real_time(time_t *ret);
+time_t __wrap_time(time_t *ret);
+time_t __wrap_time(time_t *ret)
+{
+        return __real_time(ret) - time_lags;
 }
 
 static unsigned n_zero_times;
@@ -100,7 +111,7 @@ static int setup(void **state)
 
         log_set_max_level(LOG_CRIT);
         mkdir_error = 0;
-        looks_like_fuse = false;
+        looks_like_fuse = time_lags = false;
         n_zero_times = 0;
         assert_non_null(scratch_make(f->root));
         (void) snprintf(f->cluster, sizeof(f->cluster), "%s/pve", f->root);
@@ -666,7 +677,23 @@ static void on_pmxcfs_a_renewal_is_noted(void **state)
         age_dir(d.note, 200);
         assert_int_equal(lock_dir_renew(&d), 0);
         lock_dir_deinit(&d);
+        time_lags = true;
         assert_int_equal(lock_dir_recover(f->cluster, f->state_a), 1);
+}
+
+/* clusterfs dates a lock by the precise clock. A lock that seems younger than its note counts as another node's. */
+static void a_note_is_never_older_than_its_lock(void **state)
+{
+        Fixture *f = *state;
+        LockDir d = LOCK_DIR_INIT;
+        FsSeen note;
+
+        looks_like_fuse = true;
+        assert_int_equal(lock_dir_init(&d, f->cluster, f->state_a, "storage-x"), 0);
+        assert_int_equal(lock_dir_take(&d), 0);
+        assert_int_equal(fs_glance(d.note, &note), 0);
+        lock_dir_deinit(&d);
+        assert_true(note.mtime_ns / 1000 >= last_mkdir_usec);
 }
 
 /* The thread may get to the removal late, after it has waited for quorum. */
@@ -898,6 +925,7 @@ int main(void)
                 TEST(killed_daemons_lock_that_somebody_took_is_left),
                 TEST(on_pmxcfs_only_a_lock_within_its_life_is_given_back),
                 TEST(on_pmxcfs_a_renewal_is_noted),
+                TEST(a_note_is_never_older_than_its_lock),
                 TEST(on_pmxcfs_a_late_release_removes_nothing),
                 TEST(broken_notes_are_dropped),
                 TEST(renewal_keeps_it_ours),
