@@ -190,13 +190,19 @@ void pool_parse_status(const char *text, PoolHealth *ret)
 {
         char line[512], name[ZFS_NAME_MAX], state[16];
         uint64_t reads, writes, checksums;
+        bool is_cache = false; /* only the spares follow, and they have no counters */
 
         *ret = (PoolHealth) { 0 };
         while (take_line(&text, line, sizeof(line))) {
-                if (sscanf(line, "%255s %15[A-Z] %" SCNu64 " %" SCNu64 " %" SCNu64, name, state, &reads, &writes,
-                           &checksums) == 5 &&
-                    (!str_eq(state, "ONLINE") || reads || writes || checksums))
+                int n = sscanf(line, "%255s %15[A-Z] %" SCNu64 " %" SCNu64 " %" SCNu64, name, state, &reads, &writes,
+                               &checksums);
+
+                if (n == 1 && str_eq(name, "cache"))
+                        is_cache = true;
+                if (n == 5 && (!str_eq(state, "ONLINE") || reads || writes || checksums))
                         memcpy(ret->device, name, strlen(name) + 1);
+                if (n == 5 && !str_eq(state, "ONLINE") && !is_cache)
+                        ret->is_degraded = true;
                 if (str_skip(line, "errors: ") && !strstr(line, "No known"))
                         ret->has_lost_data = true;
         }

@@ -34,6 +34,7 @@ typedef struct Datasets {
 
 typedef struct PoolHealth {
         char device[ZFS_NAME_MAX]; /* the last one that is not online or has errors; or "" */
+        bool is_degraded;          /* a device is not online, not counting caches and spares */
         bool has_lost_data;
 } PoolHealth;
 

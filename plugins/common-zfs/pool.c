@@ -40,10 +40,33 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
         return 0;
 }
 
+static int read_health(Zfs *z, PoolHealth *ret, STORAGED_ERR)
+{
+        AUTO(freep) char *text = NULL;
+        int r = z->access->run(z, ZFS_ARGS("zpool", "status", "-p", z->pool), &text, err);
+
+        if (r >= 0)
+                pool_parse_status(text, ret);
+        return r;
+}
+
+/* OpenZFS 2.3 may leave a pool ONLINE when one of its devices has failed. */
+int zfs_read_status(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the pool works, and zfs_health() reports the error */
+        PoolHealth h;
+        int r = zfs_need_active(z, ret, err);
+
+        if (r == 0 && !ret->reason[0] && read_health(z, &h, &ignored) >= 0 && h.is_degraded)
+                (void) snprintf(ret->reason, sizeof(ret->reason), "ZFS pool '%.200s' is DEGRADED; see `zpool status`",
+                                z->pool);
+        return r;
+}
+
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR)
 {
         struct storaged_status status = { 0 };
-        int r = zfs_need_active(z, &status, err);
+        int r = zfs_read_status(z, &status, err);
 
         if (r < 0)
                 return r;
@@ -62,16 +85,14 @@ static int report(storaged_finding_fn fn, void *userdata, const char *code, cons
 
 int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
-        AUTO(freep) char *text = NULL;
         Zfs *z = self;
         PoolHealth h;
         int r = check_state(z, err);
 
         if (r >= 0)
-                r = z->access->run(z, ZFS_ARGS("zpool", "status", "-p", z->pool), &text, err);
+                r = read_health(z, &h, err);
         if (r < 0)
                 return r;
-        pool_parse_status(text, &h);
         if (h.device[0])
                 r = report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
                            ZFS_WORD("device %s of ZFS pool '%s' is not online, or has had errors", h.device, z->pool),

@@ -46,7 +46,7 @@ static int write_status(void *self, int fd)
         struct storaged_error why = STORAGED_ERROR_INIT;
         struct storaged_status s = { sizeof(s) };
 
-        if (zfs_need_active(self, &s, &why) < 0)
+        if (zfs_read_status(self, &s, &why) < 0)
                 (void) snprintf(s.reason, sizeof(s.reason), "%.255s", why.text);
         return write(fd, &s, sizeof(s)) < 0 ? -errno : 0;
 }

@@ -88,6 +88,18 @@ static void health_names_the_device(void **state)
         assert_false(h.device[0] || h.has_lost_data);
 }
 
+static void devices_tell_whether_a_pool_is_degraded(void **state)
+{
+        PoolHealth h;
+
+        (void) state;
+        pool_parse_status("\tcache ONLINE 0 0 0\n\t sda FAULTED 3 9 0  too many errors\n\t sdb ONLINE 0 0 0\n", &h);
+        assert_true(h.is_degraded);
+        pool_parse_status("\ttank ONLINE 0 0 0\n\t sda ONLINE 0 0 2\n\tcache\n\t sdb FAULTED 0 0 0\n", &h);
+        assert_false(h.is_degraded);
+        assert_string_equal(h.device, "sdb");
+}
+
 #define BACKSTORES                                                                                               \
         "core/iblock_0/a/udev_path:/dev/tank/a\ncore/iblock_1/b/udev_path:/dev/zvol/other/tank/b\n"              \
         "core/iblock_0/a/wwn/vpd_unit_serial:T10 VPD Unit Serial Number: 01234567-89AB-cdef-0123-456789abcdef\n" \
@@ -127,6 +139,7 @@ int main(void)
                 cmocka_unit_test(temporary_of_another_node),
                 cmocka_unit_test(sizes),
                 cmocka_unit_test(health_names_the_device),
+                cmocka_unit_test(devices_tell_whether_a_pool_is_degraded),
                 cmocka_unit_test(luns_are_known_by_device_and_group),
                 cmocka_unit_test(words_are_quoted),
         };
