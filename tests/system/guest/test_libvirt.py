@@ -194,6 +194,20 @@ class Libvirt(ClusterTest):
         self.assertIn("another node may have changed it", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
         self.assertEqual(self.held(), [])
 
+    def test_a_save_to_a_file_does_not_revive_an_outdated_managed_save(self):
+        n1, again, memory = self.n1, f"{self.tmp}/again.xml", f"{self.tmp}/memory"
+        self.virsh(n1, "define", self.domain)
+        with open(again, "w", encoding="utf-8") as f:
+            f.write(self.virsh(n1, "dumpxml", "web").out)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "managedsave", "web")
+        self.virsh(n1, "create", again)
+        self.virsh(n1, "save", "web", memory)
+        self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
+        self.virsh(n1, "managedsave-remove", "web")
+        self.virsh(n1, "restore", memory)
+        self.assertEqual((self.state(n1), self.held()), ("running (restored)", [("n1", 1)]))
+
     def test_a_guest_of_a_dead_node_keeps_its_disk(self):
         d, path = self.n1.d, self.n1.d.path(self.volid)
         os.mkdir(self.tmp + "/new")

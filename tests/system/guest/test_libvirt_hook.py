@@ -60,9 +60,9 @@ class Hook(DaemonTest):
         for i in range(3):
             d.alloc("sh", 100, f"vm-100-disk-{i}.raw")
 
-    def hook(self, node, *words, xml=None, check=True):
+    def hook(self, node, *words, xml=None, check=True, before=()):
         env = dict(os.environ, STORAGED_ROOT=f"{self.tmp}/{node}", STORAGED_NODE=node)
-        return run(f"{REPO}/hooks/libvirt/qemu", "web", *words, env=env, check=check,
+        return run(*before, f"{REPO}/hooks/libvirt/qemu", "web", *words, env=env, check=check,
                    stdin=(XML.format(top=self.top) if xml is None else xml).encode())
 
     def holders(self, volid):
@@ -121,6 +121,15 @@ class Hook(DaemonTest):
         self.cli_refused(r, text="since its memory was saved")
         os.unlink(r.err.split()[-1])  # as it advises for a start that failed
         self.assertEqual(self.restore().rc, 0)
+        self.hook("n1", "started", "begin", "-")  # a start counts without the note, too
+        self.cli_refused(self.restore(), text="since its memory was saved")
+
+    def test_a_full_run_directory_does_not_cost_the_saved_memory(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        self.nodes["n1"].pvesm("deactivate", ONE)
+        self.hook("n1", "restore", "begin", "-", before=("prlimit", "--fsize=0"))
+        self.cli_refused(self.hook("n1", "prepare", "begin", "-", check=False), text="/run is too full")
 
     def test_saved_memory_is_restored_on_a_volume_that_takes_no_lease(self):
         self.nodes["n1"].pvesm("shared-volume", "add", ONE)
