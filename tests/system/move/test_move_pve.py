@@ -99,6 +99,7 @@ class Pve(Moving, DaemonTest):
 
     def test_qm_outlives_storaged(self):
         _, hold = self.hold_at("ready")
+        self.assertFalse(b"NOTIFY_SOCKET=" in pathlib.Path(f"/proc/{hold.read_text()}/environ").read_bytes(), "qm could speak for storaged")
         self.d.kill()
         self.start_daemon()
         hold.unlink()
