@@ -18,13 +18,13 @@ rpcbind -w; exportfs -r && rpc.mountd && rpc.nfsd --no-udp --grace-time 10 4
 cd /etc/storaged/export-hooks && install /share/storaged-export-knfsd default
 printf '#!/bin/sh\\nexec /etc/storaged/export-hooks/default "$1" "$2" "$3" /srv/a\\n' > four && chmod 755 four
 """
-# As on a real node, DLM waits until a lost node is fenced. Its own agent never succeeds.
-# dlm_controld misses a signal that comes while it is busy.
-DLM = """for p in $(pidof lvmlockd dlm_controld); do while kill $p 2> /dev/null; do sleep 0.2; done; done
-printf 'enable_fencing=1\\nenable_startup_fencing=0\\nprotocol=tcp\\nfence_all /bin/false\\n' > /etc/dlm/dlm.conf
-dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
+# dlm_controld misses a signal that comes while it is busy. It may leave its helper a zombie, which pidof does not list.
+STOP_DLM = "for d in lvmlockd dlm_controld; do while p=$(pidof $d); do kill $p 2> /dev/null || true; sleep 0.2; done; done\n"
+START_DLM = """dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
 lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
 """
+# As on a real node, DLM waits until a lost node is fenced. Its own agent never succeeds.
+DLM = STOP_DLM + "printf 'enable_fencing=1\\nenable_startup_fencing=0\\nprotocol=tcp\\nfence_all /bin/false\\n' > /etc/dlm/dlm.conf\n" + START_DLM
 
 
 class FenceWords(LvmWords):

@@ -8,15 +8,12 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase
+from labfence import START_DLM, STOP_DLM
 from labguest import PATIENCE, Guest
 from lablvm import LvmWords
 from labkit import cluster, san
 
 ALL = (1, 2, 3)
-STOP_DLM = "vgchange --lock-stop && for p in $(pidof lvmlockd dlm_controld); do kill $p; while [ -e /proc/$p/exe ]; do sleep 0.2; done; done"
-START_DLM = """dlm_controld; until dlm_tool status > /dev/null 2>&1; do sleep 0.2; done
-lvmlockd -g dlm -A 1; until lvmlockctl -i > /dev/null 2>&1; do sleep 0.2; done
-"""
 
 
 def addresses(network):
@@ -47,7 +44,7 @@ class Links(LvmWords, LabCase):
     def remove_link_of_dlm(self):
         for words in "remove 0", f"set 0 {addresses(2)}":
             self.refused(1, f"pvesm cluster link {words}", "DLM uses the link with the lowest number")
-        cluster.on_all(ALL, lambda n: self.must(n, STOP_DLM, timeout=PATIENCE))
+        cluster.on_all(ALL, lambda n: self.must(n, "vgchange --lock-stop && " + STOP_DLM, timeout=PATIENCE))
         self.must(1, "pvesm cluster link remove 0", timeout=PATIENCE)
         self.assertEqual({row["link"] for row in json.loads(self.must(1, "pvesm cluster link list --output-format json"))}, {1})
         cluster.on_all(ALL, lambda n: self.must(n, START_DLM, timeout=PATIENCE))
