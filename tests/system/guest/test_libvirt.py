@@ -203,6 +203,7 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "managedsave", "web")
         self.virsh(n1, "create", again)
         self.virsh(n1, "save", "web", memory)
+        self.virsh(n1, "managedsave-define", "web", again, "--paused")  # nor does rewriting it
         self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
         self.virsh(n1, "managedsave-remove", "web")
         self.virsh(n1, "restore", memory)

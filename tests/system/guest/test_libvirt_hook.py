@@ -118,11 +118,25 @@ class Hook(DaemonTest):
         self.hook("n1", "started", "begin", "-")
         self.hook("n1", "release", "end", "-")
         r = self.restore()
-        self.cli_refused(r, text="since its memory was saved")
+        self.cli_refused(r, text="since its managed save")
         os.unlink(r.err.split()[-1])  # as it advises for a start that failed
         self.assertEqual(self.restore().rc, 0)
         self.hook("n1", "started", "begin", "-")  # a start counts without the note, too
-        self.cli_refused(self.restore(), text="since its memory was saved")
+        self.cli_refused(self.restore(), text="since its managed save")
+
+    def test_a_file_is_refused_after_a_boot(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.hook("n1", "release", "end", "saved")
+        self.assertEqual(self.restore().rc, 0)
+        self.hook("n1", "release", "end", "failed")
+        self.hook("n1", "prepare", "begin", "-")
+        self.hook("n1", "started", "begin", "-")
+        self.hook("n1", "release", "end", "-")
+        self.assertEqual(self.held(), ([], []))
+        self.cli_refused(self.hook("n1", "restore", "begin", "-", check=False), text="booted since its memory was saved")
+        self.hook("n1", "prepare", "begin", "-")
+        self.hook("n1", "release", "end", "saved")
+        self.assertEqual(self.restore().rc, 0)
 
     def test_a_full_run_directory_does_not_cost_the_saved_memory(self):
         self.hook("n1", "prepare", "begin", "-")
