@@ -8,8 +8,8 @@
 /* pool.c */
 /* Fails unless the storage can be used. */
 int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR);
-/* The same, and also checks the pool's devices. */
-int zfs_read_status(Zfs *z, struct storaged_status *ret, STORAGED_ERR);
+/* Adds a reason if a device has failed. This may be slow on a pool that works, so nothing else should wait for it. */
+void zfs_check_devices(Zfs *z, struct storaged_status *status);
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR);
 int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR);

@@ -51,22 +51,20 @@ static int read_health(Zfs *z, PoolHealth *ret, STORAGED_ERR)
 }
 
 /* OpenZFS 2.3 may leave a pool ONLINE when one of its devices has failed. */
-int zfs_read_status(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
+void zfs_check_devices(Zfs *z, struct storaged_status *status)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the pool works, and zfs_health() reports the error */
         PoolHealth h;
-        int r = zfs_need_active(z, ret, err);
 
-        if (r == 0 && !ret->reason[0] && read_health(z, &h, &ignored) >= 0 && h.is_degraded)
-                (void) snprintf(ret->reason, sizeof(ret->reason), "ZFS pool '%.200s' is DEGRADED; see `zpool status`",
-                                z->pool);
-        return r;
+        if (status->is_active && !status->reason[0] && read_health(z, &h, &ignored) >= 0 && h.is_degraded)
+                (void) snprintf(status->reason, sizeof(status->reason),
+                                "ZFS pool '%.190s' is DEGRADED: one of its devices is not online", z->pool);
 }
 
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR)
 {
         struct storaged_status status = { 0 };
-        int r = zfs_read_status(z, &status, err);
+        int r = zfs_need_active(z, &status, err);
 
         if (r < 0)
                 return r;

@@ -84,7 +84,7 @@ static int check_config(const struct storaged_host *host, const struct storaged_
 
 static int note_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
 {
-        int r = zfs_read_status(&s->zfs, ret, err);
+        int r = zfs_need_active(&s->zfs, ret, err);
 
         if (r == 0 && dirs_make(s->target->run_dir, 0700) == 0) /* or the next poll writes it */
                 (void) text_write(SPACE_FILE(s), ZFS_WORD("%" PRIu64 " %" PRIu64, ret->avail_bytes, ret->used_bytes));
@@ -101,6 +101,8 @@ static int poll_server(const Target *t, const Portal *key, STORAGED_ERR)
         (void) key;
         *s->target = *t; /* with this process's descriptors */
         r = note_space(s, &pool, err) ?: paths_tend(s, err);
+        if (r == 0)
+                zfs_check_devices(&s->zfs, &pool);
         return r == 0 && pool.reason[0] ? error_set(err, -EIO, "%s", pool.reason) : r;
 }
 

@@ -41,13 +41,17 @@ static int activate_storage(void *self, STORAGED_ERR)
         return zfs_need_active(self, &l->last, err) ?: zfs_sweep(self, err);
 }
 
+/* Writes the status twice. The first one counts if the check of the devices takes too long. */
 static int write_status(void *self, int fd)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         struct storaged_status s = { sizeof(s) };
 
-        if (zfs_read_status(self, &s, &why) < 0)
+        if (zfs_need_active(self, &s, &why) < 0)
                 (void) snprintf(s.reason, sizeof(s.reason), "%.255s", why.text);
+        if (write(fd, &s, sizeof(s)) < 0)
+                return -errno;
+        zfs_check_devices(self, &s);
         return write(fd, &s, sizeof(s)) < 0 ? -errno : 0;
 }
 
@@ -58,8 +62,8 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         Work w = { write_status, self };
         Local *l = self;
 
-        if (work_run(&w, 1, 1, STATUS_MS) >= 0 && w.result == 0 && w.out_len == sizeof(l->last)) {
-                memcpy(&l->last, w.out, sizeof(l->last));
+        if (work_run(&w, 1, 1, STATUS_MS) >= 0 && w.out_len >= sizeof(l->last)) {
+                memcpy(&l->last, w.out + (w.out_len >= 2 * sizeof(l->last) ? sizeof(l->last) : 0), sizeof(l->last));
                 l->slow_since_ms = 0;
         } else if (!l->slow_since_ms) {
                 l->slow_since_ms = work_now_ms();

@@ -38,7 +38,7 @@ class Pool(ZfsStory, LabCase):
     def test_story(self):
         self.steps(self.existing_pool, self.snapshots, self.nothing_needed_is_destroyed, self.template_and_clone, self.streams, self.container,
                    self.container_moves, self.snapshots_move, self.guest_moves, self.interrupted_import, self.failing_devices, self.power_cut,
-                   self.guests_group_stays_inactive, self.long_list)
+                   self.hung_device_check, self.guests_group_stays_inactive, self.long_list)
 
     def existing_pool(self):
         self.sh("""for d in data other data/notes data/subvol-7000-disk-0; do zfs create tank/$d; done
@@ -135,6 +135,16 @@ class Pool(ZfsStory, LabCase):
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
         self.sh(f"pvesm free {DISK}")
+
+    def hung_device_check(self):
+        zpool = self.sh("command -v zpool")
+        self.sh(f"printf '#!/bin/sh\\nexec sleep 10\\n' > /tmp/slow; chmod 755 /tmp/slow; mount --bind /tmp/slow {zpool}")
+        try:
+            quota = self.data("status --storage tank")[0]["total"] // 2**21 * 2**20
+            self.sh(f"zfs set quota={quota} tank/data")
+            wait_until(lambda: self.data("status --storage tank")[0]["total"] == quota, "new figures without `zpool status`", SLOW, 1)
+        finally:
+            self.sh(f"umount -l {zpool}; zfs set quota=none tank/data")
 
     def power_cut(self):
         self.sh("pvesm alloc tank 100 '' 4M; mkdir -p /share/kept.1/etc/pve; cp /etc/pve/storage.cfg /share/kept.1/etc/pve")
