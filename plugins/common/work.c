@@ -2,7 +2,7 @@
 /*
  * Runs work in child processes with timeouts. Writing to sysfs or opening a device may hang in the kernel, where it
  * can't be interrupted. After its timeout a child gets SIGKILL and is abandoned: it dies when the kernel returns, and
- * is reaped after the worker has exited. Results come over a pipe; a child without a result has failed.
+ * is reaped by a later work_run(). Results come over a pipe; a child without a result has failed.
  */
 #include "common/work.h"
 
@@ -21,6 +21,38 @@
 #include <storaged/cleanup.h>
 
 #define OUT_MAX (1u << 20)
+
+typedef struct Abandoned {
+        pid_t pid;
+        struct Abandoned *next;
+} Abandoned;
+
+static _Thread_local Abandoned *abandoned;
+
+static void abandon(pid_t pid)
+{
+        Abandoned *a = malloc(sizeof(*a));
+
+        (void) kill(pid, SIGKILL);
+        if (a) { /* else it stays a zombie until the worker exits */
+                *a = (Abandoned) { pid, abandoned };
+                abandoned = a;
+        }
+}
+
+static void reap_abandoned(void)
+{
+        for (Abandoned **link = &abandoned; *link;) {
+                Abandoned *a = *link;
+
+                if (waitpid(a->pid, NULL, WNOHANG) == 0) {
+                        link = &a->next;
+                } else {
+                        *link = a->next;
+                        free(a);
+                }
+        }
+}
 
 uint64_t work_now_ms(void)
 {
@@ -71,8 +103,9 @@ static void end(Work *w, bool is_late)
                 w->out_len = (size_t) (last - w->out);
         }
         if (is_late)
-                (void) kill(w->pid, SIGKILL);
-        (void) waitpid(w->pid, NULL, is_late ? WNOHANG : 0);
+                abandon(w->pid);
+        else
+                (void) waitpid(w->pid, NULL, 0);
         (void) close(w->fd);
         w->pid = 0;
         w->fd = -EBADF;
@@ -132,6 +165,7 @@ int work_run(Work *works, size_t n, unsigned max, unsigned deadline_ms)
         size_t next = 0, running = 0;
 
         assert(max > 0);
+        reap_abandoned();
         if (!fds)
                 return -ENOMEM;
         while (next < n || running > 0) {

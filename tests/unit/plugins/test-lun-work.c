@@ -89,11 +89,28 @@ static void test_a_write_that_never_comes_back(void **state)
         assert_int_equal(scratch_remove(dir), 0);
 }
 
+static void test_late_children_leave_no_zombies(void **state)
+{
+        Work works[] = { { .fn = hang }, { .fn = hang }, { .fn = hang } };
+        siginfo_t dead;
+
+        (void) state;
+        assert_int_equal(work_run(works, 3, 3, 1), 0);
+        while (waitid(P_ALL, 0, &dead, WEXITED | WNOWAIT) == 0) {
+                assert_int_equal(work_run(works, 0, 1, 1), 0);
+                assert_int_equal(waitpid(dead.si_pid, NULL, WNOHANG), -1);
+        }
+        assert_int_equal(errno, ECHILD);
+        for (size_t i = 0; i < 3; i++)
+                free(works[i].out);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_one_that_hangs_costs_its_deadline),
                 cmocka_unit_test(test_a_write_that_never_comes_back),
+                cmocka_unit_test(test_late_children_leave_no_zombies),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
