@@ -63,7 +63,13 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         Local *l = self;
 
         if (work_run(&w, 1, 1, STATUS_MS) >= 0 && w.out_len >= sizeof(l->last)) {
-                memcpy(&l->last, w.out + (w.out_len >= 2 * sizeof(l->last) ? sizeof(l->last) : 0), sizeof(l->last));
+                bool has_devices = w.out_len >= 2 * sizeof(l->last);
+                struct storaged_status s;
+
+                memcpy(&s, w.out + (has_devices ? sizeof(s) : 0), sizeof(s));
+                if (!has_devices && !s.reason[0] && l->last.is_active) /* a failed device may be why it is slow */
+                        memcpy(s.reason, l->last.reason, sizeof(s.reason));
+                l->last = s;
                 l->slow_since_ms = 0;
         } else if (!l->slow_since_ms) {
                 l->slow_since_ms = work_now_ms();

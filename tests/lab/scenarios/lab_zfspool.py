@@ -125,6 +125,7 @@ class Pool(ZfsStory, LabCase):
         self.set_leg("vdb", False)
         wait_until(lambda: "DEGRADED" in self.data("status --storage tank")[0].get("reason", ""), "a degraded pool", SLOW, 1)
         wait_until(lambda: "device vdb" in self.on(1, "pvesm health tank")[1], "the failed device", SLOW, 1)
+        self.hung_device_check(is_degraded=True)
         self.set_leg("vdc", False)
         self.wait_state("inactive", "SUSPENDED")
         self.check_status_time(alive)
@@ -136,13 +137,14 @@ class Pool(ZfsStory, LabCase):
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
         self.sh(f"pvesm free {DISK}")
 
-    def hung_device_check(self):
+    def hung_device_check(self, is_degraded=False):
         zpool = self.sh("command -v zpool")
         self.sh(f"printf '#!/bin/sh\\nexec sleep 10\\n' > /tmp/slow; chmod 755 /tmp/slow; mount --bind /tmp/slow {zpool}")
         try:
             quota = self.data("status --storage tank")[0]["total"] // 2**21 * 2**20
             self.sh(f"zfs set quota={quota} tank/data")
             wait_until(lambda: self.data("status --storage tank")[0]["total"] == quota, "new figures without `zpool status`", SLOW, 1)
+            self.assertEqual("DEGRADED" in self.data("status --storage tank")[0].get("reason", ""), is_degraded)
         finally:
             self.sh(f"umount -l {zpool}; zfs set quota=none tank/data")
 
