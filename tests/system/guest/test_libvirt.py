@@ -201,13 +201,25 @@ class Libvirt(ClusterTest):
             f.write(self.virsh(n1, "dumpxml", "web").out)
         self.virsh(n1, "start", "web")
         self.virsh(n1, "managedsave", "web")
-        self.virsh(n1, "create", again)
-        self.virsh(n1, "save", "web", memory)
-        self.virsh(n1, "managedsave-define", "web", again, "--paused")  # nor does rewriting it
+        for words in ("create", again), ("destroy", "web"), ("create", again), ("save", "web", memory):
+            self.virsh(n1, *words)
+            self.virsh(n1, "managedsave-define", "web", again, "--paused")  # nor does rewriting it, at any time
         self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
         self.virsh(n1, "managedsave-remove", "web")
         self.virsh(n1, "restore", memory)
         self.assertEqual((self.state(n1), self.held()), ("running (restored)", [("n1", 1)]))
+
+    def test_a_boot_after_a_rejected_restore_outdates_the_file(self):
+        n1, other, memory = self.n1, f"{self.tmp}/other.xml", f"{self.tmp}/memory"
+        self.virsh(n1, "define", self.domain)
+        with open(other, "w", encoding="utf-8") as f:
+            f.write(self.virsh(n1, "dumpxml", "web").out.replace(">65536<", ">131072<"))
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "save", "web", memory)
+        self.assertIn("does not match", self.virsh(n1, "restore", memory, "--xml", other, check=False).err)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "destroy", "web")
+        self.assertIn("booted since its memory was saved", self.virsh(n1, "restore", memory, check=False).err)
 
     def test_a_guest_of_a_dead_node_keeps_its_disk(self):
         d, path = self.n1.d, self.n1.d.path(self.volid)
