@@ -11,7 +11,8 @@ import time
 import unittest
 
 from cluster import Cluster, is_errno, wait_until
-from harness import KEPT
+from harness import DEADLINE, KEPT
+from yardstick import OnTime
 
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak` has 1
 
@@ -126,10 +127,14 @@ class Writer(threading.Thread):
 
 
 @unittest.skipIf(cluster_why_not(), cluster_why_not())
-class ClusterCase(unittest.TestCase):
+class ClusterCase(OnTime, unittest.TestCase):
     """self.c is a Cluster of N nodes."""
     N = 3
     OPTIONS = ()
+
+    def wait_within(self, what, condition, seconds, step=0.02):
+        """As wait_until(), but it allows for how late the machine is."""
+        return self.within(seconds, lambda: wait_until(what, condition, seconds + DEADLINE, step), what)
 
     @classmethod
     def setUpClass(cls):

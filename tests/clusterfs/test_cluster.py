@@ -115,7 +115,7 @@ class ThreeNodes(ClusterCase):
             except (PermissionError, FileNotFoundError):
                 pass
             return not os.path.exists(c[1].path(lock))
-        wait_until("dropped", dropped, 10, 0.1)
+        self.wait_within("dropped", dropped, 10, 0.1)
         os.mkdir(c[2].path(lock))
         os.rmdir(c[0].path(lock))  # release is allowed from any node
 
@@ -250,7 +250,7 @@ class ThreeNodes(ClusterCase):
         for n in c.nodes:
             wait_until(n.name, lambda: get(os.path.join(n.dir, "etc/corosync.conf")) == conf)
         for n in c.nodes:
-            wait_until("Corosync has read it", lambda: json.load(open(n.path(".members")))["cluster"]["version"] == 2, 10, 0.1)
+            self.wait_within("Corosync has read it", lambda: json.load(open(n.path(".members")))["cluster"]["version"] == 2, 10, 0.1)
         put(c[0].path("corosync.conf"), c.conf(1))
         time.sleep(0.3)
         assert get(os.path.join(c[2].dir, "etc/corosync.conf")) == conf, "a lower config_version was taken"
@@ -306,7 +306,7 @@ class ThreeNodes(ClusterCase):
         w = Writer(c[0], "co")
         w.start()
         c[2].stop_corosync(signal.SIGKILL)
-        wait_until("read-only", lambda: not c[2].is_quorate(), 10)
+        self.wait_within("read-only", lambda: not c[2].is_quorate(), 10)
         assert is_errno(lambda: put(c[2].path("x"), "y"), errno.EACCES)
         w.goes_on()
         c[2].start_corosync()
@@ -357,7 +357,7 @@ class ThreeNodes(ClusterCase):
         for w in writers:
             w.goes_on()
         c[2].cut()
-        wait_until("n3 is read-only", lambda: not c[2].is_quorate(), 15)
+        self.wait_within("n3 is read-only", lambda: not c[2].is_quorate(), 15)
         with Yardstick(self.tmp) as yard:
             t = time.monotonic()
             assert is_errno(lambda: put(c[2].path("before"), "2"), errno.EACCES)

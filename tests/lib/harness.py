@@ -456,6 +456,10 @@ class DaemonTest(OnTime, unittest.TestCase):
     wants_daemon = True
     maxDiff = None
 
+    def wait_within(self, condition, what, seconds):
+        """For a promised time: unlike the deadline of wait_until(), it allows for how late the machine is."""
+        return self.within(seconds, lambda: wait_until(condition, what, seconds + DEADLINE), what)
+
     def setUp(self):
         self.tmp = tempfile.mkdtemp(prefix="storaged-test-")
         os.chmod(self.tmp, 0o755)

@@ -18,6 +18,7 @@ from labha import DOMAIN, HaWords
 from labkit import ceph, cluster, libvirt, nfs, node
 
 SPLIT_S = 60
+LOCK_EXPIRY_S = 120
 
 
 class Sanlock(HaWords, LabCase):
@@ -101,7 +102,9 @@ class Dlm(HaWords, LabCase):
 
     def test_6_frozen_node_that_holds_a_lock(self):
         self.must(3, "mkdir /etc/pve/priv/lock/storage-ibm")
-        self.assertLess(self.fail_over(3, lambda: self.fault("freeze", 3)), 100, "the lock would expire after 120 s")
+        yard = self.yard()
+        seconds = self.fail_over(3, lambda: self.fault("freeze", 3))
+        self.assertLess(seconds, min(yard.allows(100), LOCK_EXPIRY_S), "the recovery waited for the lock to expire")
         self.fault("power-cut", 3)  # as a hardware watchdog would: softdog is frozen, too
         self.bring_back(3)
 

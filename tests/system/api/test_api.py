@@ -139,7 +139,7 @@ class Storages(DaemonTest):
 
     def test_types_without_a_plugin_are_kept_and_unsupported(self):
         self.write_config("btrfs: ceph\n\tpath /kube\n\tcontent images\n\n")
-        wait_until(lambda: "ceph" in [s["storage"] for s in self.d.get("/storage")], "the definition is read", 5)
+        self.wait_within(lambda: "ceph" in [s["storage"] for s in self.d.get("/storage")], "the definition is read", 5)
         self.assertEqual(self.d.get("/storage/ceph")["path"], "/kube")
         row = self.d.status("ceph")
         self.assertEqual((row["active"], row["state"]), (0, "unsupported"))

@@ -4,7 +4,7 @@
 import os
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, needs_root, tmpfs, wait_until
+from harness import DaemonTest, MiB, main, needs_root, tmpfs
 
 STATUS_ROW = "{:<%d} {:>10} {:>10} {:>15} {:>15} {:>15} {:>8}"
 STATUS_WORDS = ("Name", "Type", "Status", "Total (KiB)", "Used (KiB)", "Available (KiB)", "%")
@@ -73,7 +73,7 @@ class Tables(DaemonTest):
             with open(os.path.join(path, "ballast"), "wb") as f:
                 f.write(b"x" * (4 * MiB))
             row = lambda: self.d.pvesm("status", "--storage", "full").lines[1].split()[3:]
-            wait_until(lambda: row() == ["10240", "4096", "6144", "40.00%"], f"the figures follow, {row()}", 5)
+            self.wait_within(lambda: row() == ["10240", "4096", "6144", "40.00%"], f"the figures follow, {row()}", 5)
             self.d.delete("/storage/full")
 
     def test_list_columns(self):

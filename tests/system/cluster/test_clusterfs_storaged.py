@@ -92,7 +92,7 @@ class LikePmxcfs(Stories):
             os.makedirs(path)
             n1.d.post("/storage", type="dir", storage=name, path=path, shared=1)
             begun = time.monotonic()
-            wait_until(lambda name=name: f"is active [{name}]" in n3.d.log, "n3 uses it", SOON)
+            self.wait_within(lambda name=name: f"is active [{name}]" in n3.d.log, "n3 uses it", SOON)
             took.append(time.monotonic() - begun)
         self.tell(f"polled: active on n3 after {', '.join(f'{t * 1000:.0f}' for t in took)} ms")
         self.hand_over(n1, n2, n1.d.alloc("pool", 100))
@@ -114,13 +114,13 @@ class OnClusterfs(Stories):
             name = f"pool{i}"
             n1.d.pvesm("add", "dir", name, "--path", self.pool(name), "--shared", "1")
             begun = time.monotonic()
-            wait_until(lambda name=name: name in n3.d.pvesm("status").out and self.has(n3, name), "n3 has it", SOON)
+            self.wait_within(lambda name=name: name in n3.d.pvesm("status").out and self.has(n3, name), "n3 has it", SOON)
             took.append(time.monotonic() - begun)
         self.tell(f"active on n3 after {', '.join(f'{t * 1000:.0f}' for t in took)} ms")
         n3.d.put("/storage/pool0", content="images")
-        wait_until(lambda: n2.d.get("/storage/pool0")["content"] == "images", "n2 has the change", SOON)
+        self.wait_within(lambda: n2.d.get("/storage/pool0")["content"] == "images", "n2 has the change", SOON)
         n2.d.delete("/storage/pool1")
-        wait_until(lambda: "pool1" not in [r["storage"] for r in n1.d.get("/storage")], "n1 knows that it is gone", SOON)
+        self.wait_within(lambda: "pool1" not in [r["storage"] for r in n1.d.get("/storage")], "n1 knows that it is gone", SOON)
 
     def test_parallel_changes_exclude_each_other(self):
         self.start_all()
@@ -173,7 +173,7 @@ class OnClusterfs(Stories):
         n3.start_fs()
         wait_until(n3.is_writable, "n3 is back", 60)
         wait_until(lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n3 can change things again", 60, 0.2)
-        wait_until(lambda: n1.d.get("/storage/pool")["content"].replace(" ", "") in ("images,iso", "iso,images"), "n1 sees it", SOON)
+        self.wait_within(lambda: n1.d.get("/storage/pool")["content"].replace(" ", "") in ("images,iso", "iso,images"), "n1 sees it", SOON)
 
     def frozen_before_the_write(self, node, method, path, params):
         """The daemon stops itself between the lock and the write; when it goes on, clusterfs stands still. What the call got, and
@@ -226,11 +226,11 @@ class OnClusterfs(Stories):
         n3.fs.send_signal(signal.SIGCONT)
         wait_until(lambda: n3.d.request("GET", "/nodes/n3/storage").status == 200 and self.has(n3, "pool"), "n3 knows its storages", 60, 0.1)
         wait_until(lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}).status == 200, "n3 can change things again", 60, 0.2)
-        wait_until(lambda: "iso" in n1.d.get("/storage/pool")["content"], "n1 sees it", SOON)
+        self.wait_within(lambda: "iso" in n1.d.get("/storage/pool")["content"], "n1 sees it", SOON)
         wait_until(lambda: len(n3.online()) == 3 and n3.quorate(), "n3 sees all nodes", 60)
         wait_until(lambda: n1.d.request("GET", "/nodes/n3/storage").status == 200, "other nodes reach it", 60, 0.2)
         n1.d.put("/storage/pool", content="images")
-        wait_until(lambda: n3.d.get("/storage/pool")["content"] == "images", "n3 has the change", SOON)
+        self.wait_within(lambda: n3.d.get("/storage/pool")["content"] == "images", "n3 has the change", SOON)
 
     def stopped_before_the_commit(self, node, other, lock, call, meanwhile):
         """n3 looked at its lock, found it its own, and stands still; another node gets the lock, by whatever way, and works under it."""
@@ -257,13 +257,13 @@ class OnClusterfs(Stories):
             n3, n2, "file-storage_cfg", lambda: n3.d.request("PUT", "/storage/pool", {"content": "images,iso"}),
             lambda: n2.d.request("POST", "/storage", {"type": "dir", "storage": "meanwhile", "path": self.pool("meanwhile")}))
         for n in self.nodes:
-            wait_until(lambda n=n: b"meanwhile" in n.d.config_text(), f"{n.name} has what n2 added", SOON)
+            self.wait_within(lambda n=n: b"meanwhile" in n.d.config_text(), f"{n.name} has what n2 added", SOON)
             self.assertNotIn(b"iso", n.d.config_text())
         self.stopped_before_the_commit(
             n3, n2, "storage-pool", lambda: n3.d.request("POST", "/nodes/n3/storage/pool/activate", {"volume": volid}),
             lambda: n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": volid}))
         for n in self.nodes:
-            wait_until(lambda n=n: self.holders(n, volid) == [("n2", 1)], f"{n.name} knows n2 as the only holder", SOON)
+            self.wait_within(lambda n=n: self.holders(n, volid) == [("n2", 1)], f"{n.name} knows n2 as the only holder", SOON)
         self.assertIn("n2", self.refused(n3.d.request("POST", "/nodes/n3/storage/pool/activate", {"volume": volid}), 409).message)
         n2.d.pvesm("deactivate", volid)
         n3.d.pvesm("activate", volid)
@@ -370,7 +370,7 @@ class TwoNodes(ClusterfsTest):
         path = os.path.join(self.tmp, "pool")
         os.makedirs(path)
         n1.d.post("/storage", type="dir", storage="pool", path=path, shared=1)
-        wait_until(lambda: "pool" in [r["storage"] for r in n2.d.get("/storage")], "n2 has the storage", SOON)
+        self.wait_within(lambda: "pool" in [r["storage"] for r in n2.d.get("/storage")], "n2 has the storage", SOON)
         n2.d.alloc("pool", 100)
         n1.wait_unlocked()
 
@@ -383,7 +383,7 @@ class TwoNodes(ClusterfsTest):
         n2.start_fs()
         n2.start()
         wait_until(lambda: n2.quorate() and n2.is_writable() and len(n2.online()) == 2, "n2 is back", 60)
-        wait_until(lambda: "iso" in n2.d.get("/storage/pool")["content"], "n2 has what it missed", SOON)
+        self.wait_within(lambda: "iso" in n2.d.get("/storage/pool")["content"], "n2 has what it missed", SOON)
         self.assertIn(volid, n2.d.volids("pool"))
         self.assertEqual(n1.d.config_text(), n2.d.config_text())
 
@@ -419,7 +419,7 @@ class QuorumDevice(Stories):
             self.begin(n)
         self.whole()
         n1.d.post("/storage", type="dir", storage="pool", path=self.pool(), shared=1)
-        wait_until(lambda: self.has(n2, "pool"), "n2 has the storage", SOON)
+        self.wait_within(lambda: self.has(n2, "pool"), "n2 has the storage", SOON)
         n2.d.alloc("pool", 100)
         n1.wait_unlocked()
 
@@ -448,7 +448,7 @@ class QuorumDevice(Stories):
         n1.d.alloc("pool", 102)
         self.begin(n2)
         self.whole()
-        wait_until(lambda: "iso" in n2.d.get("/storage/pool")["content"], "n2 has what it missed", SOON)
+        self.wait_within(lambda: "iso" in n2.d.get("/storage/pool")["content"], "n2 has what it missed", SOON)
         self.assertEqual(len(n2.d.volids("pool")), 3)
         self.assertEqual(n1.d.config_text(), n2.d.config_text())
 

@@ -76,7 +76,7 @@ class Nfs(DaemonTest):
         """By the file, as another node would have: whether this kernel can mount does not matter then."""
         self.write_config("".join(f"nfs: {i}\n\tserver 127.0.0.1\n\texport {export}\n\tpath {self.root}/mnt/pve/{i}\n"
                                   f"\toptions {self.options}\n\tcontent images,iso,backup,snippets\n{more}\n" for i in ids))
-        wait_until(lambda: {r["storage"] for r in self.d.get("/storage")} >= set(ids), "the definitions are read", 5)
+        self.wait_within(lambda: {r["storage"] for r in self.d.get("/storage")} >= set(ids), "the definitions are read", 5)
 
     def test_scan(self):
         r = self.d.pvesm("scan", "nfs", "127.0.0.1")
