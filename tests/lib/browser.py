@@ -6,6 +6,7 @@ STORAGED_WEB_ONLY=PATTERN runs only some tests of a scenario. UPDATE_SCREENSHOTS
 import contextlib
 import json
 import os
+import re
 import select
 import shutil
 import socket
@@ -40,9 +41,12 @@ def vitest(*args, env=None, wrapper=()):
                 process.terminate()
                 raise
         output.seek(0)
-        print("".join("      " + line for line in output if line.strip()), end="", flush=True)
+        text = "".join("      " + line for line in output if line.strip())
+        print(text, end="", flush=True)
     if process.returncode != 0:
         raise AssertionError(f"vitest failed, see above; screenshots are in {KEPT}/web")
+    if "STORAGED_WEB_ONLY" not in os.environ and re.search(r"^ +Tests .*\d+ (skipped|todo)", text, re.M):
+        raise AssertionError("vitest skipped tests, see above")
 
 
 def answer(connection, controls):

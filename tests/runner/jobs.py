@@ -79,7 +79,8 @@ class Job:
             self.passed, self.failed, self.skipped = (sum(int(n) for word, n in cmocka if word.strip() == kind)
                                                       for kind in ("PASSED", "FAILED", "SKIPPED"))
         else:
-            self.passed, self.skipped = int(status == 0), int(status == SKIPPED)
+            is_command = self.argv[0] != sys.executable  # a Python file without totals has not called main()
+            self.passed, self.skipped = int(status == 0 and is_command), int(status == SKIPPED)
         if status not in (0, SKIPPED) and not self.failed:
             self.fail(f"exit status {status}")
         if not self.passed + self.failed + self.skipped:
@@ -93,7 +94,10 @@ class Job:
         """A line `NAME: REASON` for each."""
         told = re.findall(r"^skip  (.*)$", self.output, re.M)
         if self.is_brief:
-            told += [f"{self.name}: {name}" for name in re.findall(r"^\[  SKIPPED \] ([a-z]\w*)$", self.output, re.M)]
+            suite = self.name
+            for heading, name in re.findall(r"^(contract of \S+)$|^\[  SKIPPED \] ([a-z]\w*)$", self.output, re.M):
+                suite = heading or suite
+                told += [f"{suite}: {name}"] if name else []
         if self.skipped and not told:
             told.append(f"{self.name}: {(self.output.strip().splitlines() or ['no reason given'])[-1]}")
         return list(dict.fromkeys(told))
@@ -135,15 +139,17 @@ class Pool:
 
 
 def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_end: Callable[[Job], None]) -> None:
-    """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane."""
+    """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane.
+    The lint of C runs with the labs: a slice often has one long lab, which leaves a processor free."""
     pool = Pool(on_end)
     idle = [job for job in jobs if "idle" in job.part.needs]
     together = [job for job in jobs if not job.part.needs & {"alone", "idle"}]
+    labs = [job for job in together if job.part.is_lab or job.name == "lint/c"]
     try:
         for job in idle:
             pool.start(job)
-        pool.run_all([job for job in together if not job.part.is_lab], lanes)
-        pool.run_all([job for job in together if job.part.is_lab], lab_lanes)
+        pool.run_all([job for job in together if job not in labs], lanes)
+        pool.run_all(labs, lab_lanes)
         pool.wait(idle)
         pool.run_all([job for job in jobs if job not in together + idle], 1)
     finally:

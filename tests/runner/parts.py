@@ -8,6 +8,7 @@ import re
 from pathlib import Path
 
 TABLE = Path("tests/parts")
+WEB_BENCHMARK = "web/tests/speed.test.ts"
 ALWAYS = "always"
 ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
@@ -100,6 +101,12 @@ def load() -> list[Part]:
     return parts + [part for part in unlisted(parts) if part.is_c]
 
 
+def unused_web_scenarios(parts: list[Part]) -> list[str]:
+    text = "".join(Path(path).read_text() for part in parts if "web" in part.needs for path in sources(part))
+    return [path for path in sorted(glob.glob("web/tests/*.test.ts"))
+            if path != WEB_BENCHMARK and f'"{os.path.basename(path).removesuffix(".test.ts")}"' not in text]
+
+
 def problems(parts: list[Part]) -> list[str]:
     found = [f"{part.source} has no line in {TABLE}: add one" for part in unlisted(parts) if not part.is_c]
     keys = [part.key for part in parts]
@@ -109,7 +116,9 @@ def problems(parts: list[Part]) -> list[str]:
             found.append(f"{TABLE} names {part.source}, which does not exist")
             continue
         text = "".join(Path(path).read_text() for path in sources(part)) if part.words else ""
-        found += [f"{TABLE}: {part.source} has no test '{word}'" for word in part.words if word not in text]
+        tests, classes = " ".join(re.findall(r"\btest_\w+", text)), re.findall(r"^class (\w+)", text, re.M)
+        found += [f"{TABLE}: {part.source} has no test '{word}'" for word in part.words if word not in tests and word not in classes]
+    found += [f"no test runs {path}: pass its name to run_scenario() in a file with the need `web`" for path in unused_web_scenarios(parts)]
     numbers = slices(parts)
     return found + [f"{TABLE}: slice {n} is empty" for n in range(1, max(numbers, default=0)) if n not in numbers]
 

@@ -6,6 +6,7 @@ import os
 from .parts import ALWAYS, Part, closeness, slices, unlisted
 
 COMMIT_BUDGET = 150  # CPU seconds of tests before a commit; building and lint take the rest of three minutes
+CHEAP = 2  # CPU seconds; closer but expensive tests must not crowd these out
 
 
 @dataclasses.dataclass
@@ -32,7 +33,7 @@ def covering(table: list[Part], changed: list[str]) -> list[Part]:
 def before_commit(table: list[Part], changed: list[str]) -> Plan:
     """What covers the change and needs nothing but a build, as far as the budget goes."""
     plan, seconds = Plan([], advice="`make check-changed` runs them"), 0.0
-    for part in covering(table, changed):
+    for part in sorted(covering(table, changed), key=lambda part: part.seconds > CHEAP and part.source not in changed):
         if part.name.startswith("lint/") or part.name in (taken.name for taken in plan.parts):
             continue
         if part.is_lab or part.needs - {"once"} or seconds + part.seconds > COMMIT_BUDGET:

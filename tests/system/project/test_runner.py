@@ -83,15 +83,18 @@ class Project(DaemonTest):
         self.call("tests/run", "always")
 
     def test_a_crash_an_empty_file_and_a_broken_build_fail(self):
-        for name, text in ("quick", "os.abort()"), ("quick", "print('0 passed, 0 failed, 0 skipped'); sys.exit()"), ("broken", ""):
+        for name, text in (("quick", "os.abort()"), ("quick", "sys.exit()"), ("quick", "print('0 passed, 0 failed, 0 skipped'); sys.exit()"),
+                           ("broken", "")):
             self.write("build/" + name, text)
             self.assertEqual(self.call("tests/run", "always", rc=1).lines[-1], "0 passed, 1 failed, 0 skipped")
 
     def test_the_table_must_match_the_files(self):
         self.write("tests/system/test_new.py", TEST)
-        self.write("tests/parts", PARTS + "system/test_gone 1 1 -\nsystem/test_quick:renamed 1 1 -\n")
+        self.write("tests/parts", PARTS + "system/test_gone 1 1 -\nsystem/test_quick:renamed,import 1 1 -\n")
+        self.write("web/tests/new.test.ts", "")
         out = self.call("tests/run", "ci", rc=1).out
-        for words in "test_new.py has no line", "test_gone.py, which does not exist", "has no test 'renamed'":
+        for words in ("test_new.py has no line", "test_gone.py, which does not exist", "has no test 'renamed'", "has no test 'import'",
+                      "no test runs web/tests/new.test.ts"):
             self.assertIn(words, out)
 
     def test_all_resumes_until_the_sources_change(self):
@@ -104,6 +107,12 @@ class Project(DaemonTest):
         self.write("build/quick", "")
         self.assertEqual(self.call("tests/run", "all").lines[-1], "3 passed, 0 failed, 0 skipped")
         self.assertEqual(self.ran("all"), {QUICK, HEAVY, LONG})
+
+    def test_all_does_not_resume_past_a_failed_line_that_was_removed(self):
+        self.write("build/heavy", "assert '-long' in sys.argv")
+        self.ran("all", rc=1)
+        self.write("tests/parts", PARTS.partition("system/test_heavy:long")[0])
+        self.assertIn("ran heavy on build at default", self.ran("all", rc=1))
 
     def test_a_change_runs_what_covers_it(self):
         self.write("storaged/heavy/new.txt", "")
