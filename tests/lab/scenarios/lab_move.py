@@ -154,6 +154,14 @@ class Moves(Tasks, LabCase):
         cls.script(1, "\n".join(lines), PATIENCE)
         return told
 
+    def lose_san(self, n):
+        """multipathd 0.10 and later deadlock if an active thin pool loses all paths, also without storaged: see storaged-lvmthin(7)."""
+        major, minor = re.search(r"multipath-tools v(\d+)\.(\d+)", self.on(n, "multipath -h 2>&1")[1]).groups()
+        if (int(major), int(minor)) >= (0, 10):
+            self.addCleanup(self.must, n, "vgchange -ay thin && pvesm set thin --disable 0", timeout=PATIENCE)
+            self.must(n, "pvesm set thin --disable 1 && vgchange -an thin", timeout=PATIENCE)
+        super().lose_san(n)
+
     def assert_nothing_is_left(self):
         wait_until(lambda: not self.pvesm("moves"), "all moves are settled", PATIENCE, 1)
         self.assertEqual(self.must(1, "set -e; pvesm list librbd --output-format json; pvesm list krbd --output-format json; ls /sys/bus/rbd/devices;"
