@@ -37,9 +37,9 @@ def change(base: str | None) -> tuple[str, list[str]]:
     return base, differing(base)
 
 
-def fingerprint(names: list[str]) -> str:
-    """Of all sources, committed or not, and of the counts. Of tests/parts only the names matter: they decide which tests a line runs."""
-    digest = hashlib.sha256(" ".join([os.environ.get("COUNT_SCALE", ""), *sorted(names)]).encode())
+def fingerprint() -> str:
+    """Of all sources, committed or not, and of the counts."""
+    digest = hashlib.sha256(os.environ.get("COUNT_SCALE", "").encode())
     for name in sorted(git("ls-files", "-z", "-co", "--exclude-standard").split("\0")) if git("rev-parse", "HEAD") else unpacked_files():
         if os.path.isfile(name) and name != "tests/parts":
             digest.update(os.fsencode(name) + b"\0" + Path(name).read_bytes())

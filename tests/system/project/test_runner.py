@@ -112,7 +112,7 @@ class Project(DaemonTest):
         self.write("build/heavy", "assert '-long' in sys.argv")
         self.ran("all", rc=1)
         self.write("tests/parts", PARTS.partition("system/test_heavy:long")[0])
-        self.assertIn("ran heavy on build at default", self.ran("all", rc=1))
+        self.assertIn("ran heavy on build at default", self.ran("all", "--keep", rc=1))
 
     def test_a_change_runs_what_covers_it(self):
         self.write("storaged/heavy/new.txt", "")
