@@ -112,7 +112,17 @@ class Project(DaemonTest):
         self.write("build/heavy", "assert '-long' in sys.argv")
         self.ran("all", rc=1)
         self.write("tests/parts", PARTS.partition("system/test_heavy:long")[0])
+        self.assertIn("ran heavy on build at default", self.ran("all", rc=1))
         self.assertIn("ran heavy on build at default", self.ran("all", "--keep", rc=1))
+
+    def test_all_repeats_only_the_lines_that_now_run_differently(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        for table, repeated in ((PARTS.replace("~200", "300"), set()),
+                                (PARTS.replace("once", "-"), {"ran heavy long on build at default"}),
+                                (PARTS.replace(":long", ":short"), {"ran heavy -short on build at default", "ran heavy short on build at 0"})):
+            self.write("tests/parts", table)
+            self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, *repeated})
 
     def test_a_change_runs_what_covers_it(self):
         self.write("storaged/heavy/new.txt", "")
