@@ -143,6 +143,12 @@ def children_of(pid):
     return found
 
 
+def excerpt(output):
+    """Fits one line of a failure report. It keeps the end, where a program says why it failed."""
+    text = repr(output)
+    return text if len(text) <= 1900 else f"{text[:700]} [...] {text[-1200:]}"
+
+
 class Run:
     """A program that has ended: rc, out, err."""
 
@@ -158,7 +164,7 @@ class Run:
         return json.loads(self.out)
 
     def __repr__(self):
-        return f"{' '.join(self.argv[:12])} -> {self.rc}\n  stdout: {self.out[:2000]!r}\n  stderr: {self.err[:2000]!r}"
+        return f"{' '.join(self.argv[:12])} -> {self.rc}\n  stdout: {excerpt(self.out)}\n  stderr: {excerpt(self.err)}"
 
 
 def run(*argv, check=True, env=None, stdin=None, timeout=60, cwd=None):

@@ -124,6 +124,13 @@ class Project(DaemonTest):
             self.write("tests/parts", table)
             self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, *repeated})
 
+    def test_a_failure_shows_both_ends_of_long_output(self):
+        for command in "seq 9999", "seq 9999 >&2", "seq 3; head -c 9999 /dev/zero; echo 9999":
+            self.write("failing.py", "import unittest\nfrom harness import main, run\nclass Failing(unittest.TestCase):\n"
+                                     f"    def test_it(self): run('sh', '-c', '{command}; false')\nmain()\n")
+            r = run("python3", self.top / "failing.py", check=False, env=dict(self.env, PYTHONPATH=f"{REPO}/tests/lib"))
+            self.assertRegex(r.out, r"std(out|err): '1\\n2.{,2000}9999\\n'")
+
     def test_a_change_runs_what_covers_it(self):
         self.write("storaged/heavy/new.txt", "")
         self.assertEqual((self.ran("commit"), self.ran("changed")), ({HEAVY}, {HEAVY, LONG}))
