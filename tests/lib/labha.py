@@ -136,7 +136,10 @@ class HaWords(FenceWords):
         def find():
             copies = [self.witness.writer(name, since) for name in self.guests]
             return all(c and is_right(c.node) for c in copies) and copies
-        copies = wait_until(find, "all guests write", seconds, 0.1)
+        try:
+            copies = wait_until(find, "all guests write", seconds, 0.1)
+        except AssertionError as e:
+            self.fail(f"{e}, counted from {since:.1f}; heard so far: {self.witness.copies}")
         self.assertEqual(self.witness.faults(), [])
         return copies
 
