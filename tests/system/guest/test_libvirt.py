@@ -209,6 +209,29 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "restore", memory)
         self.assertEqual((self.state(n1), self.held()), ("running (restored)", [("n1", 1)]))
 
+    def test_an_incoming_migration_outdates_the_managed_save(self):
+        n1, n2, again = self.n1, self.n2, f"{self.tmp}/again.xml"
+        self.virsh(n1, "define", self.domain)
+        with open(again, "w", encoding="utf-8") as f:
+            f.write(self.virsh(n1, "dumpxml", "web").out)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "managedsave", "web")
+        n1.d.pvesm("deactivate", self.volid)
+        self.virsh(n2, "create", again)
+        self.migrate(n2, n1, f"{self.tmp}/back")
+        self.wait_held(("n1", 1))
+        self.virsh(n1, "managedsave-define", "web", again, "--running")
+        self.virsh(n1, "save", "web", f"{self.tmp}/memory")
+        self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
+
+    def test_a_paused_guest_may_save_the_same_memory_again(self):
+        self.virsh(self.n1, "define", self.domain)
+        self.virsh(self.n1, "start", "web", "--paused")
+        for _ in range(3):
+            self.virsh(self.n1, "managedsave", "web")
+            self.virsh(self.n1, "start", "web")
+        self.assertRegex(self.state(self.n1), "^paused")
+
     def test_a_boot_after_a_rejected_restore_outdates_the_file(self):
         n1, other, memory = self.n1, f"{self.tmp}/other.xml", f"{self.tmp}/memory"
         self.virsh(n1, "define", self.domain)
