@@ -43,7 +43,7 @@ def make(parts: list[Part], lanes: int) -> bool:
 
 def job(part: Part, build: str, table: list[Part], valgrind: bool = False) -> Job:
     env = {"STORAGED_BUILD": build}
-    if "once" in part.needs:
+    if "once" in part.needs or "COUNT_SCALE" in os.environ:  # a resumed run compares this environment
         env["COUNT_SCALE"] = os.environ.get("COUNT_SCALE", "0")
     if part.name in COMMANDS:
         argv = COMMANDS[part.name].split()

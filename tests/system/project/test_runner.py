@@ -115,6 +115,20 @@ class Project(DaemonTest):
         self.assertIn("ran heavy on build at default", self.ran("all", rc=1))
         self.assertIn("ran heavy on build at default", self.ran("all", "--keep", rc=1))
 
+    def test_a_failure_replaces_an_earlier_pass(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        self.write("build/quick", "")
+        self.write("build/heavy", "sys.exit(1)")
+        self.write("heavy/new.c", "")
+        self.ran("all", rc=1)
+        self.assertEqual(self.ran("all", "--keep", rc=1), {HEAVY, LONG})
+
+    def test_a_pass_does_not_count_at_another_scale(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        self.assertIn("ran heavy -long on build at 1", self.call("tests/run", "all", "--keep", rc=1, COUNT_SCALE="1").lines)
+
     def test_all_repeats_only_the_lines_that_now_run_differently(self):
         self.write("build/quick", "sys.exit(1)")
         self.ran("all", rc=1)
