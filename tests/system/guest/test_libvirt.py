@@ -210,21 +210,25 @@ class Libvirt(ClusterTest):
         self.assertEqual((self.state(n1), self.held()), ("running (restored)", [("n1", 1)]))
 
     def test_an_incoming_migration_outdates_the_managed_save(self):
-        n1, n2, again = self.n1, self.n2, f"{self.tmp}/again.xml"
+        """Even after a rejected restore, whose end the hook never hears of."""
+        n1, n2 = self.n1, self.n2
+        again, other, memory = (f"{self.tmp}/{name}" for name in ("again.xml", "other.xml", "memory"))
         self.virsh(n1, "define", self.domain)
-        with open(again, "w", encoding="utf-8") as f:
-            f.write(self.virsh(n1, "dumpxml", "web").out)
-        self.virsh(n1, "start", "web")
-        self.virsh(n1, "managedsave", "web")
+        for path, size in (again, ">65536<"), (other, ">131072<"):
+            with open(path, "w", encoding="utf-8") as f:
+                f.write(self.virsh(n1, "dumpxml", "web").out.replace(">65536<", size))
+        for words in ("start", "web"), ("save", "web", memory), ("restore", memory), ("managedsave", "web"):
+            self.virsh(n1, *words)
+        self.assertIn("does not match", self.virsh(n1, "restore", memory, "--xml", other, check=False).err)
         n1.d.pvesm("deactivate", self.volid)
         self.virsh(n2, "create", again)
         self.migrate(n2, n1, f"{self.tmp}/back")
         self.wait_held(("n1", 1))
         self.virsh(n1, "managedsave-define", "web", again, "--running")
-        self.virsh(n1, "save", "web", f"{self.tmp}/memory")
+        self.virsh(n1, "save", "web", memory)
         self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
 
-    def test_a_paused_guest_may_save_the_same_memory_again(self):
+    def test_a_paused_guest_is_saved_and_restored_repeatedly(self):
         self.virsh(self.n1, "define", self.domain)
         self.virsh(self.n1, "start", "web", "--paused")
         for _ in range(3):

@@ -124,6 +124,13 @@ class Hook(DaemonTest):
         self.hook("n1", "started", "begin", "-")  # a start counts without the note, too
         self.cli_refused(self.restore(), text="since its managed save")
 
+    def test_a_restored_guest_may_save_the_same_bytes_again(self):
+        self.hook("n1", "prepare", "begin", "-")
+        for _ in range(2):
+            self.managed_save()
+            self.assertEqual(self.restore().rc, 0)
+            self.hook("n1", "started", "begin", "-")
+
     def test_a_file_is_refused_after_a_boot(self):
         self.hook("n1", "prepare", "begin", "-")
         self.hook("n1", "release", "end", "saved")
