@@ -185,7 +185,7 @@ def tier_title(tier: str) -> str:
 def overruns(seconds: dict[str, float]) -> list[str]:
     """A sentence for each tier whose CPU seconds exceed its budget."""
     budgets = {tier: ALWAYS_BUDGET if tier == ALWAYS else SLICE_BUDGET for tier in seconds}
-    return [f"over budget: {tier_title(tier)} takes {seconds[tier]:.0f} CPU seconds, its budget is {budget}: move a part to another slice in {TABLE}"
+    return [f"over budget: {tier_title(tier)} takes {seconds[tier]:.0f} CPU seconds, its budget is {budget}: move or split a part in {TABLE}"
             for tier, budget in budgets.items() if seconds[tier] > budget]
 
 

@@ -4,10 +4,11 @@
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, run
+from harness import REPO, DaemonTest, main, run, wait_until
 
 PARTS = """
 system/test_quick        ~1  always  -     quick/
@@ -123,6 +124,26 @@ class Project(DaemonTest):
         self.write("heavy/new.c", "")
         self.ran("all", rc=1)
         self.assertEqual(self.ran("all", "--keep", rc=1), {HEAVY, LONG})
+
+    def test_a_failure_in_another_plan_replaces_it_too(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        self.write("build/heavy", "sys.exit(1)")
+        self.ran("--slice", "1", rc=1)
+        self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, HEAVY})
+
+    def test_a_part_that_was_stopped_runs_again(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        self.write("build/heavy", "import signal; open('build/hangs', 'w'); signal.pause()")
+        self.write("heavy/new.c", "")
+        with subprocess.Popen([self.top / "tests/run", "all", "--jobs", "1"], env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT) as p:
+            try:
+                wait_until((self.top / "build/hangs").exists, "the part hangs")
+            finally:
+                p.terminate()
+        self.write("build/heavy", "")
+        self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, HEAVY, LONG})
 
     def test_a_pass_does_not_count_at_another_scale(self):
         self.write("build/quick", "sys.exit(1)")
