@@ -221,6 +221,7 @@ class Libvirt(ClusterTest):
             self.virsh(n1, *words)
         self.assertIn("does not match", self.virsh(n1, "restore", memory, "--xml", other, check=False).err)
         n1.d.pvesm("deactivate", self.volid)
+        self.assertIn("does not match", self.virsh(n1, "restore", memory, "--xml", other, check=False).err)  # this one leaves a refusal behind
         self.virsh(n2, "create", again)
         self.migrate(n2, n1, f"{self.tmp}/back")
         self.wait_held(("n1", 1))
