@@ -106,8 +106,8 @@ class Job:
 class Pool:
     """The jobs that are running."""
 
-    def __init__(self, on_end: Callable[[Job], None]) -> None:
-        self.on_end = on_end
+    def __init__(self, on_start: Callable[[Job], None], on_end: Callable[[Job], None]) -> None:
+        self.on_start, self.on_end = on_start, on_end
         self.running: list[Job] = []
         self.ended: queue.SimpleQueue[Job] = queue.SimpleQueue()
 
@@ -120,6 +120,7 @@ class Pool:
             finally:
                 self.ended.put(job)
 
+        self.on_start(job)
         self.running.append(job)
         threading.Thread(target=run, daemon=True).start()
 
@@ -138,10 +139,10 @@ class Pool:
         self.wait(jobs)
 
 
-def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_end: Callable[[Job], None]) -> None:
+def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_start: Callable[[Job], None], on_end: Callable[[Job], None]) -> None:
     """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane.
     The lint of C runs with the labs: a slice often has one long lab, which leaves a processor free."""
-    pool = Pool(on_end)
+    pool = Pool(on_start, on_end)
     idle = [job for job in jobs if "idle" in job.part.needs]
     together = [job for job in jobs if not job.part.needs & {"alone", "idle"}]
     labs = [job for job in together if job.part.is_lab or job.name == "lint/c"]

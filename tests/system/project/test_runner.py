@@ -132,18 +132,25 @@ class Project(DaemonTest):
         self.ran("--slice", "1", rc=1)
         self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, HEAVY})
 
-    def test_a_part_that_was_stopped_runs_again(self):
+    def test_a_pass_in_another_plan_leaves_it(self):
         self.write("build/quick", "sys.exit(1)")
         self.ran("all", rc=1)
-        self.write("build/heavy", "import signal; open('build/hangs', 'w'); signal.pause()")
+        self.ran("--slice", "1")
+        self.assertEqual(self.ran("all", rc=1), {QUICK})
+
+    def test_only_the_part_that_was_stopped_loses_its_pass(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
         self.write("heavy/new.c", "")
-        with subprocess.Popen([self.top / "tests/run", "all", "--jobs", "1"], env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT) as p:
-            try:
-                wait_until((self.top / "build/hangs").exists, "the part hangs")
-            finally:
-                p.terminate()
-        self.write("build/heavy", "")
-        self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, HEAVY, LONG})
+        for plan, stopped in ("all", LONG), ("--slice=1", HEAVY):
+            self.write("build/heavy", f"import signal; open('build/{plan}', 'w'); signal.pause()")
+            with subprocess.Popen([self.top / "tests/run", plan, "--jobs=1"], env=self.env, stdout=subprocess.DEVNULL, stderr=subprocess.STDOUT) as p:
+                try:
+                    wait_until((self.top / "build" / plan).exists, "the part hangs")
+                finally:
+                    p.terminate()
+            self.write("build/heavy", "")
+            self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, stopped})
 
     def test_a_pass_does_not_count_at_another_scale(self):
         self.write("build/quick", "sys.exit(1)")
