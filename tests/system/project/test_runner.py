@@ -132,11 +132,11 @@ class Project(DaemonTest):
         self.ran("--slice", "1", rc=1)
         self.assertEqual(self.ran("all", "--keep", rc=1), {QUICK, HEAVY})
 
-    def test_a_pass_in_another_plan_leaves_it(self):
+    def test_a_failure_replaces_the_pass_of_a_run_beside_it(self):
         self.write("build/quick", "sys.exit(1)")
-        self.ran("all", rc=1)
-        self.ran("--slice", "1")
-        self.assertEqual(self.ran("all", rc=1), {QUICK})
+        self.write("build/heavy", "import subprocess; open('build/heavy', 'w').close(); subprocess.run(['tests/run', 'all']); sys.exit(1)")
+        self.ran("--slice", "1", rc=1)
+        self.assertEqual(self.ran("all", rc=1), {QUICK, HEAVY})
 
     def test_only_the_part_that_was_stopped_loses_its_pass(self):
         self.write("build/quick", "sys.exit(1)")
