@@ -138,6 +138,12 @@ class Project(DaemonTest):
         self.ran("--slice", "1", rc=1)
         self.assertEqual(self.ran("all", rc=1), {QUICK, HEAVY})
 
+    def test_only_all_notes_a_pass(self):
+        self.write("build/quick", "sys.exit(1)")
+        self.ran("all", rc=1)
+        self.ran("--slice", "1")
+        self.assertEqual(self.ran("all", rc=1), {QUICK, HEAVY})
+
     def test_only_the_part_that_was_stopped_loses_its_pass(self):
         self.write("build/quick", "sys.exit(1)")
         self.ran("all", rc=1)
