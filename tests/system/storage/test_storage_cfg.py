@@ -55,6 +55,9 @@ class Reading(DaemonTest):
     def test_a_bad_section_harms_no_other(self):
         good = f"dir: good\n\tpath {self.root}/stores/good\n\n"
         os.makedirs(self.root + "/stores/good")
+        self.write_config("dir: broken\n\tcontent iso\n\n" + good)
+        wait_until(lambda: "good" in self.ids(), "the text is read")
+        self.d.settled("good", "active")  # its worker has to start first; from then on it must stay active
         for bad in ("dir: broken\n\tcontent iso\n\n",                    # required path missing
                     "nfs: broken\n\texport /x\n\n",
                     "nonsense: broken\n\tfoo bar\n\n", "dir: 1bad\n\tpath /x\n\n", "dir:\n\tpath /x\n\n",
