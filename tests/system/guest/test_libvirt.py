@@ -228,6 +228,9 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "managedsave-define", "web", again, "--running")
         self.virsh(n1, "save", "web", memory)
         self.assertIn("virsh managedsave-remove", self.virsh(n1, "start", "web", check=False).err)
+        self.virsh(n1, "managedsave-remove", "web")
+        self.virsh(n1, "restore", memory)
+        self.assertEqual((self.state(n1), self.held()), ("running (restored)", [("n1", 1)]))
 
     def test_a_paused_guest_is_saved_and_restored_repeatedly(self):
         self.virsh(self.n1, "define", self.domain)
