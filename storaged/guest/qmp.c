@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
 #define QUERY_TIMEOUT_S 10
@@ -92,7 +93,7 @@ static int send_command(const Qmp *q, const char *command, json_object *args, co
         return text ? fs_write_all(q->fd, text, strlen(text)) : -ENOMEM;
 }
 
-int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
+static int execute(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
 {
         bool is_query = str_skip(command, "query-") || str_eq(command, "qmp_capabilities");
         AUTO_JSON *answer = NULL;
@@ -114,6 +115,25 @@ int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, 
         if (ret)
                 *ret = json_object_get(json_get(answer, "return"));
         return 0;
+}
+
+/* `stop` flushes all images, even if the guest is already paused, and leaves its state as it is. */
+static int flush_if_failed(Qmp *q, struct storaged_error *err)
+{
+        AUTO_JSON *blocks = NULL;
+        int r = execute(q, "query-block", NULL, &blocks, err);
+
+        JSON_EACH (block, blocks)
+                if (!str_eq(json_get_string(block, "io-status") ?: "ok", "ok"))
+                        return execute(q, "stop", NULL, NULL, err);
+        return r;
+}
+
+int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        int r = str_eq(command, "cont") ? flush_if_failed(q, err) : 0;
+
+        return r < 0 ? r : execute(q, command, args, ret, err);
 }
 
 static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_peer)

@@ -14,7 +14,10 @@ int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err);
 Qmp *qmp_free(Qmp *q);
 DEFINE_CLEANUP(Qmp *, qmp_free)
 
-/* `args` and `ret` may be NULL. -EREMOTEIO: QEMU refused. After other errors the connection is unusable. */
+/*
+ * `args` and `ret` may be NULL. -EREMOTEIO: QEMU refused. After other errors the connection is unusable.
+ * If a disk has failed, "cont" flushes first, or QEMU could lose later writes (decision 0076).
+ */
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err);
 
 /* For events only. None of these waits: poll the descriptor, and take messages until -ETIMEDOUT. */

@@ -269,10 +269,33 @@ static json_object *with_speed(const Stack *s, json_object *o)
         return json_with(o, "speed", json_object_new_uint64(json_get_uint(s->args, "speed", 0)));
 }
 
+/* QMP has no command for this. The human monitor reports its errors as output. */
+static int flush_node(const Stack *s, const char *name)
+{
+        AUTO_JSON *output = NULL;
+        char line[2 * NAME_SIZE];
+        const char *text;
+        int r;
+
+        (void) snprintf(line, sizeof(line), "qemu-io \"%s\" flush", name);
+        r = execute(s, "human-monitor-command", TEXTS("command-line", line), &output);
+        text = json_object_get_string(output) ?: "";
+        if (text[0])
+                return error_set(s->err, -EREMOTEIO, "QEMU can't flush its node '%s': %.*s", name,
+                                 (int) strcspn(text, "\r\n"), text);
+        return r;
+}
+
+static int op_flush(Stack *s)
+{
+        return flush_node(s, json_get_string(s->args, "node") ?: "");
+}
+
+/* An earlier attempt may have filled the base, so that is flushed first (decision 0076). */
 static int op_commit(Stack *s)
 {
         json_object *args;
-        int r = read_disk(s);
+        int r = read_disk(s) ?: flush_node(s, find_layer(s, "base"));
 
         if (r < 0)
                 return r;
@@ -456,6 +479,7 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 { "speed", op_speed },     { "pivot", op_pivot },
                 { "tidy", op_tidy },       { "state", NULL, "query-status" },
                 { "pause", NULL, "stop" }, { "resume", NULL, "cont" },
+                { "flush", op_flush },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

@@ -17,6 +17,7 @@
  *   tidy      cancels the commit, and closes what the guest no longer uses
  *   state     → {"status": running, paused, or another word}
  *   pause, resume
+ *   flush     writes the cached tables of "node" to its image; only in storaged-guest
  */
 #include "guest/qmp.h"
 

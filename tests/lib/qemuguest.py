@@ -77,6 +77,27 @@ def small_storage(test, daemon, name, size="8m"):
     return fill
 
 
+class StaleTable:
+    """Makes QEMU fail to write a new L2 table of an idle disk of 1 TiB, whose storage is full (decision 0076)."""
+
+    def __init__(self, qmp, device, path):
+        self.io = lambda command: qmp("human-monitor-command", **{"command-line": f'qemu-io {device} "{command}"'})
+        self.path = path
+        self.io("write -q 5G 64k")
+
+    @staticmethod
+    def prepare(path):
+        run("qemu-img", "create", "-q", "-f", "qcow2", path, "1T")
+        run("qemu-io", "-c", "write 0 64k", path)
+        return path
+
+    def check(self):
+        """Fails if the table overwrites the data that gets its cluster."""
+        self.io("write -q -P 7 1M 64k")
+        self.io("flush")
+        run("qemu-io", "-r", "-U", "-c", "read -P 0 5G 64k", "-c", "read -P 7 1M 64k", self.path)
+
+
 class Monitor:
     """A connection to a QMP socket."""
 

@@ -7,8 +7,10 @@
 #include "core/guest/resume.h"
 
 #include <sys/param.h>
+#include <sys/sysmacros.h>
 
 #include "base/fault.h"
+#include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
@@ -149,6 +151,35 @@ static int check_grown(const Round *round, const Need *disk, struct storaged_err
         return error_set(err, -EIO, "its disk %s has failed for another reason", disk->slot);
 }
 
+/*
+ * The flush before a resume fails silently while a thin disk is still too small. If the disk grew just after that, the
+ * guest would continue without one. The watcher of thin disks makes the same comparison before it calls us.
+ */
+static int check_device_size(Job *j, const Guest *g, const Need *disk, struct storaged_error *err)
+{
+        AUTO_JSON *question = json_object_new_object(), *answer = NULL;
+        AUTO(freep) char *sectors = NULL;
+        char device[GUEST_DEVICE_SIZE], path[64];
+        uint64_t end;
+        dev_t number;
+        int r;
+
+        if (!str_skip(disk->path ?: "", "/dev/") || !guest_process_name_device(disk->path, device))
+                return 0;
+        number = strtoull(device, NULL, 10);
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major(number), minor(number));
+        r = fs_read_file(path, 64, &sectors, NULL);
+        if (r < 0)
+                return error_set(err, r, "can't read %s: %s", path, strerror(-r));
+        if (!json_ensure(question, device, json_object_new_object))
+                return error_oom(err);
+        r = job_agent(j, g->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, "fill", g, question, &answer, err);
+        end = json_get_uint(json_get(json_get(answer, "disks"), device), "end", 0);
+        if (end > strtoull(sectors, NULL, 10) * 512)
+                return error_set(err, -ENOSPC, "volume '%s' is full, and has not grown yet", disk->volid);
+        return r;
+}
+
 static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
 {
         bool has_cause = false;
@@ -170,6 +201,8 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                         r = round->grown ? check_grown(round, disk, err) : check_storage(j, round, storage, disk, err);
                 if (r >= 0 && need_is_unshared(disk))
                         r = check_owner(j, g, storage, disk->volid, err);
+                if (r >= 0 && !round->grown && str_eq(disk->io_status, "nospace"))
+                        r = check_device_size(j, g, disk, err);
                 if (r < 0)
                         return r;
         }

@@ -291,6 +291,16 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         return r;
 }
 
+/* Without this, QEMU could write stale tables over the data that it copies next (decision 0076). */
+static int flush_target(Session *s, const MoveDisk *d)
+{
+        AUTO_JSON *args = move_with(TEXTS("node", NAME(d)), "hold", json_object_new_boolean(s->is_held));
+
+        if (!args)
+                return error_oom(s->err);
+        return job_agent_held_on(s->job, &s->hold, AGENT_QEMU, "stack-flush", &d->source.use.guest, args, NULL, s->err);
+}
+
 /* A job whose thin target is full pauses, and repeats the write when it is resumed. The guest notices nothing. */
 static int feed_job(Session *s, MoveDisk *d)
 {
@@ -299,7 +309,8 @@ static int feed_job(Session *s, MoveDisk *d)
 
         if (r < 0 || !str_eq(json_get_string(json_find_row(jobs, "device", NAME(d)), "io-status"), "nospace"))
                 return r;
-        return room_add(s->job, d, s->err) ?: execute(s, "job-resume", TEXTS("id", NAME(d)), NULL);
+        r = room_add(s->job, d, s->err) ?: flush_target(s, d);
+        return r ?: execute(s, "job-resume", TEXTS("id", NAME(d)), NULL);
 }
 
 /* How many jobs have this status; an error if one has ended. */

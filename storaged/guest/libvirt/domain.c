@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "guest/libvirt/domain.h"
 
+#include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
@@ -131,6 +132,30 @@ static int add_errors(virDomain *domain, json_object *disks)
                 free(errors[i].disk);
         }
         return r;
+}
+
+/* QEMU's `stop` flushes all images, but libvirt does not send it to a guest that is already paused. */
+static int flush(virDomain *domain, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *answer = NULL;
+
+        if (virDomainQemuMonitorCommand(domain, "{\"execute\":\"stop\"}", &text, 0) < 0)
+                return domain_fail("flush its disks", err);
+        if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return"))
+                return error_set(err, -EIO, "QEMU refused to flush its disks: %s", text);
+        return 0;
+}
+
+int domain_resume(virDomain *domain, struct storaged_error *err)
+{
+        virDomainDiskError first = { 0 };
+        int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0 ? 0 : flush(domain, err);
+
+        free(first.disk);
+        if (r < 0)
+                return r;
+        return virDomainResume(domain) < 0 ? domain_fail("resume it", err) : 0;
 }
 
 const char *domain_state_to_string(int state, int reason)

@@ -84,7 +84,7 @@ static int resume(virDomain *domain, struct storaged_error *err)
                 return domain_fail("read the state", err);
         if (state == VIR_DOMAIN_RUNNING || (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_IOERROR))
                 return 0;
-        return virDomainResume(domain) < 0 ? domain_fail("resume it", err) : 0;
+        return domain_resume(domain, err);
 }
 
 /* Saved memory would be restored over disks that another node has written to. */

@@ -178,7 +178,7 @@ static int resume_from(const Call *c, bool is_error, struct storaged_error *err)
                 return domain_fail("read the state", err);
         if (state != VIR_DOMAIN_PAUSED || (reason == VIR_DOMAIN_PAUSED_IOERROR) != is_error)
                 return error_set(err, -EALREADY, "its state has changed meanwhile");
-        return virDomainResume(c->domain) < 0 ? domain_fail("resume it", err) : 0;
+        return domain_resume(c->domain, err);
 }
 
 static int op_resume(const Call *c, struct storaged_error *err)

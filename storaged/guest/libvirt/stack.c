@@ -463,7 +463,7 @@ static int op_pause(Stack *s)
 
 static int op_resume(Stack *s)
 {
-        return check_call(s, virDomainResume(s->domain), "resume it");
+        return domain_resume(s->domain, s->err);
 }
 
 int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,

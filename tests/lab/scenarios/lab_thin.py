@@ -76,6 +76,7 @@ class Growth(ThinCase):
         paused.wait_done()
         paused.qmp("stop")
         full.wait_state("io-error")
+        self.assertIn("has not grown yet", self.run_on(1, "pvesm guest resume || true"))  # its flush would fail
         self.restart(1)
         self.grows_before_it_is_full(paused)
         full.finish()

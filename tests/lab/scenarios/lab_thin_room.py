@@ -172,8 +172,12 @@ class Running(RoomCase):
         self.restart(1, NO_GROWTH)  # or the watcher would be in time
         volume = self.raw(120)
         guest = self.guest(volume, 40, options=",format=raw")
+        for event in ("qmp_enter_query_block_jobs", "qcow2_cache_flush", "qmp_job_resume"):
+            guest.qmp("trace-event-set-state", name=event, enable=True)
         self.assertEqual(self.move(volume), self.thin)
         self.assertGreaterEqual(self.log.count("extended"), 6)
+        events = self.sh(f"grep -Eo 'qmp_[a-z_]+|qcow2_cache_flush' /run/{guest.name}.log | uniq").split()
+        self.assertEqual({a for a, b in itertools.pairwise(events) if b == "qmp_job_resume"}, {"qcow2_cache_flush"})
         self.assertEqual(guest.pauses(), 0)
         self.assertLess(self.mib(self.thin), 256)
         self.restart(1)

@@ -8,7 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
 from https import HTTPS_ARGS, Https
 from monitoring import Inbox, grant, run_round
-from qemuguest import QemuGuest, counts, damage, small_storage, write_conf
+from qemuguest import QemuGuest, StaleTable, counts, damage, small_storage, write_conf
 
 
 @needs_root()
@@ -57,6 +57,19 @@ class Resume(DaemonTest):
         counts(guests["web"].path)
         guests["web"].qmp("stop")
         self.assertEqual(damage(guests["web"].path), [])
+
+    def test_no_write_is_lost_after_a_full_storage(self):
+        fill = small_storage(self, self.d, "one")
+        paths = [self.d.path(self.d.alloc("one")), StaleTable.prepare(self.d.path(self.d.alloc("one", format="qcow2")))]
+        guest = QemuGuest(self, self.d, "web", paths, more=["-S"])
+        filler = fill()
+        table = StaleTable(guest.qmp, "drive-virtio1", paths[1])
+        guest.qmp("cont")
+        guest.wait_state("io-error")
+        os.unlink(filler)
+        self.report()
+        counts(paths[0])
+        table.check()
 
     def outage(self):
         """The storage loses its mount, and the kernel fails the guest's writes. Returns the guest and what ends the outage."""

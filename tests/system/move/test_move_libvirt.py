@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import BUILD, DaemonTest, MiB, main, run, wait_until
 from libvirtd import has_libvirt
 from libvirtguest import WithLibvirt
-from qemuguest import PATIENCE, small_storage
+from qemuguest import PATIENCE, StaleTable, small_storage
 
 
 class Libraries(unittest.TestCase):
@@ -262,6 +262,24 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.pvesm("guest", "resume")
         self.domain_runs_on(volid)
         self.power_off(volid)
+
+    def test_no_write_is_lost_after_a_full_storage(self):
+        fill = small_storage(self, self.d, "small", "64m")
+        self.libvirtd.kill()  # it has to see the new mount
+        self.libvirtd.start()
+        volid, large = self.move(self.volid, "small", format="raw"), self.d.alloc("small", format="qcow2")
+        path = StaleTable.prepare(self.d.path(large))
+        self.boot(volid, large)
+        self.virsh("suspend", "web")
+        run("fallocate", "--dig-holes", self.d.path(volid))
+        filler = fill()
+        table = StaleTable(self.guest.qmp, "-d /machine/peripheral/virtio-disk1/virtio-backend", path)
+        self.virsh("resume", "web")
+        wait_until(lambda: self.d.post("/nodes/n1/guests/resume"), "it pauses", PATIENCE, 0.2)
+        os.unlink(filler)
+        self.d.pvesm("guest", "resume")
+        self.guest.writes()
+        table.check()
 
     def test_a_copy_that_ends_between_two_calls_is_reported_as_failed(self):
         self.boot(self.volid)
