@@ -205,6 +205,9 @@ sub check_connection { return 1 } # activate_storage() follows, and can tell the
 
 sub activate_storage {
     my ($builtin, $storeid, $scfg, $cache) = @_;
+    my $free = arguments_of('vdisk_free');
+
+    return 1 if $free && is_state($free->[1]); # free_image() follows, and only warns
     my $row = status_row($storeid, $cache);
 
     if (!$row) {
@@ -360,12 +363,17 @@ sub unmap_for_container {
     return;
 }
 
+sub is_state {
+    my ($volume) = @_;
+    return $volume =~ m{(?:\A|[:/])vm-\d+-state-[^/]+\z};
+}
+
 # Proxmox VE forgets the saved memory of a resumed guest only after it has deactivated and freed that volume. After an
 # error, the next start would load the old memory over newer disks.
 sub only_warn_for_state {
     my ($storeid, $volname, $code) = @_;
 
-    return $code->() if $volname !~ m{(?:\A|/)vm-\d+-state-[^/]+\z};
+    return $code->() if !is_state($volname);
     local $@ = undef;
     eval { $code->(); 1 } or warn "$@'$storeid:$volname' is left behind: free it later, unless a guest still names it\n";
     return undef;

@@ -102,6 +102,19 @@ class Plugin(DaemonTest):
         self.start_daemon()
         self.assertEqual(self.d.volids("one"), [self.disk, state])
 
+    def test_saved_memory_on_a_storage_that_is_away_only_warns(self):
+        self.write_config(self.d.config_text().decode() + f"\ndir: lost\n\tpath {self.tmp}\n\tis_mountpoint {self.tmp}/none\n")
+        pveplugin.manage(self.root + "/etc/pve", "lost")
+        self.d.settled("lost", "inactive")
+        state = "lost:100/vm-100-state-suspend.raw"
+        memory, disk = self.calls(("vdisk_free", state), ("vdisk_free", "lost:100/vm-100-disk-0.raw"))
+        self.assertEqual(memory.error, "")
+        self.assertIn(f"'{state}' is left behind", memory.warnings[-1])
+        self.assertIn("is inactive", disk.error)
+        self.d.stop()
+        (memory,) = self.calls(("vdisk_free", state))
+        self.assertEqual((memory.error, memory.builtin), ("", []))  # Proxmox VE's own activation could fail, too
+
     def test_a_link_to_an_iso_image_is_removed_by_proxmox_ve(self):
         iso = pathlib.Path(self.d.path(ISO))
         iso.touch()
