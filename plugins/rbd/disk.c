@@ -7,7 +7,7 @@
 #include "base/str.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
-#define WINDOW (64 * PART)       /* of the map of an image that is written */
+#define WINDOW (64 * PART)       /* of a map for which Ceph is asked about each object */
 #define FSID_SIZE 37
 
 /* --- requests, from several threads */
@@ -129,6 +129,31 @@ int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
                 return r;
         d->disk.is_hole = disk_is_hole;
         r = rbd_diff_iterate2(d->image, NULL, 0, d->disk.bytes, 1, 1, on_extent, d);
+        return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
+}
+
+/* An extent that is gone need not be zero: after a rollback, a clone may show its template there again. */
+static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
+{
+        (void) exists;
+        return on_extent(offset, n, true, userdata);
+}
+
+/*
+ * Asks for exact differences. Those of whole objects come from the object map, and a rollback restores the snapshot's
+ * map without marking what it has changed.
+ */
+int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
+{
+        int r = make_map(d, err);
+
+        if (r < 0)
+                return r;
+        d->disk.is_hole = disk_is_hole;
+        for (uint64_t at = 0; r >= 0 && at < d->disk.bytes; at += WINDOW) {
+                ceph_watch_again(&d->store->cluster.watch);
+                r = rbd_diff_iterate2(d->image, since, at, MIN(WINDOW, d->disk.bytes - at), 1, 0, on_change, d);
+        }
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 

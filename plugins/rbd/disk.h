@@ -23,6 +23,8 @@ void rbd_disk_init(RbdDisk *d, RbdStore *s, rbd_image_t image, const char *name,
 void rbd_disk_deinit(RbdDisk *d);
 /* Asks Ceph where the image has data. */
 int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR);
+/* Instead of that: asks where it may differ from an older snapshot. All other parts count as holes. */
+int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR);
 /* The `origin` for an image, not a snapshot, whose map was read, in `buf`. NULL: Ceph's own copy does not suit it. */
 const char *rbd_disk_get_origin(RbdDisk *d, char buf[static ORIGIN_MAX]);
 /*

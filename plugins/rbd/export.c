@@ -8,6 +8,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "rbd/diff.h"
 #include "rbd/disk.h"
@@ -20,24 +21,6 @@ typedef struct Export {
         struct storaged_error *err;
 } Export;
 
-static int copy_out(Export *e, uint64_t offset, uint64_t n)
-{
-        while (n > 0) {
-                size_t k = n < PIPE_CHUNK ? (size_t) n : PIPE_CHUNK;
-                ssize_t got = rbd_read(e->image, offset, k, e->pipe.buf);
-                int r;
-
-                if (got < 0 || (size_t) got < k)
-                        return image_fail(e->pipe.store, got < 0 ? (int) got : -EIO, "read", e->name, e->err);
-                r = pipe_write(&e->pipe, e->pipe.buf, k, e->err);
-                if (r < 0)
-                        return r;
-                offset += k;
-                n -= k;
-        }
-        return 0;
-}
-
 static int give_record(Export *e, const DiffRecord *d)
 {
         char head[DIFF_HEAD_MAX];
@@ -45,14 +28,17 @@ static int give_record(Export *e, const DiffRecord *d)
         return pipe_write(&e->pipe, head, diff_write(d, head), e->err);
 }
 
-/* Called for each extent, in order. */
-static int on_extent(uint64_t offset, size_t n, int exists, void *userdata)
+static int give_chunk(Export *e, uint64_t offset, size_t n)
 {
-        Export *e = userdata;
-        DiffRecord d = { .tag = exists ? DIFF_DATA : DIFF_ZERO, .offset = offset, .length = n };
-        int r = give_record(e, &d);
+        DiffRecord d = { .offset = offset, .length = n };
+        ssize_t got = rbd_read(e->image, offset, n, e->pipe.buf);
+        int r;
 
-        return r >= 0 && exists ? copy_out(e, offset, n) : r;
+        if (got < 0 || (size_t) got < n)
+                return image_fail(e->pipe.store, got < 0 ? (int) got : -EIO, "read", e->name, e->err);
+        d.tag = pipe_is_zero(e->pipe.buf, n) ? DIFF_ZERO : DIFF_DATA;
+        r = give_record(e, &d);
+        return r >= 0 && d.tag == DIFF_DATA ? pipe_write(&e->pipe, e->pipe.buf, n, e->err) : r;
 }
 
 static int give_size(Export *e, uint64_t bytes)
@@ -68,12 +54,20 @@ static int image_size(Export *e, uint64_t *ret)
         return r < 0 ? image_fail(e->pipe.store, r, "open", e->name, e->err) : 0;
 }
 
-static int iterate(Export *e, const char *from, uint64_t bytes)
+/* Sends whole chunks: importers up to 0.3.0 discard what has become zero, and Ceph ignores small discards. */
+static int give_changes(Export *e, const char *from, uint64_t bytes)
 {
-        int r = rbd_diff_iterate2(e->image, from, 0, bytes, 1, 1, on_extent, e);
+        AUTO(rbd_disk_deinit) RbdDisk d = { 0 };
+        int r;
 
-        if (r < 0 && e->err->code == 0)
-                return image_fail(e->pipe.store, r, "list the extents of", e->name, e->err);
+        rbd_disk_init(&d, e->pipe.store, e->image, e->name, bytes);
+        r = from ? rbd_disk_read_changes(&d, from, e->err) : rbd_disk_read_map(&d, e->err);
+        for (uint64_t at = 0, end = 0; r >= 0 && at < bytes; at = end) {
+                if (d.disk.is_hole(&d, at, &end))
+                        continue;
+                for (; r >= 0 && at < end; at += PIPE_CHUNK)
+                        r = give_chunk(e, at, MIN(PIPE_CHUNK, bytes - at));
+        }
         return r;
 }
 
@@ -126,7 +120,7 @@ static int export_difference(Export *e, const char *from, const char *to)
         if (r >= 0)
                 r = give_record(e, &(DiffRecord) { .tag = DIFF_SIZE, .length = bytes });
         if (r >= 0)
-                r = iterate(e, from, bytes);
+                r = give_changes(e, from, bytes);
         return r < 0 ? r : give_record(e, &(DiffRecord) { .tag = DIFF_END });
 }
 

@@ -81,7 +81,7 @@ static int apply(Import *i, const DiffRecord *d, bool is_first)
         for (uint64_t at = d->offset, left = d->length; left > 0;) {
                 uint64_t k = left < (1u << 30) ? left : (1u << 30);
 
-                r = rbd_discard(i->image, at, k);
+                r = (int) rbd_write_zeroes(i->image, at, k, 0, 0); /* a discard skips the ends of its range */
                 if (r < 0)
                         return image_fail(i->pipe.store, r, "write", i->name, i->err);
                 at += k;

@@ -105,6 +105,60 @@ class Volumes(CephTest):
         self.assertEqual(out.strip(), "of the template")
         self.cli_refused(self.d.pvesm("rbd", "flatten", "kube", "vm-999-disk-0", check=False), None, "vm-999-disk-0")
 
+    def history(self, pool, image, steps):
+        """Runs Python statements on the image `i`; put() writes a letter to the start of objects."""
+        self.python(f"""
+def put(letter, *objects):
+    for n in objects:
+        i.write(letter.encode() * 8192, n << 22)
+with rbd.Image(io({pool!r}), {image!r}) as i:
+    {steps}
+""")
+
+    def assert_same_states(self, pool, *images):
+        """All images have the same snapshots, with the same data, and the same present data."""
+        lines = self.python("""
+import zlib
+for name in sys.argv[2:]:
+    with rbd.Image(io(sys.argv[1]), name, read_only=True) as i:
+        for snap in [s['name'] for s in i.list_snaps()] + [None]:
+            i.set_snap(snap)
+            print(snap, zlib.crc32(i.read(0, i.size())), end=' ')
+    print()
+""", pool, *images).stdout.splitlines()
+        self.assertEqual(dict(zip(images, lines)), dict.fromkeys(images, lines[0]))
+
+    def send(self, source, target, *options):
+        path = os.path.join(self.tmp, "stream")
+        self.d.pvesm("export", source, "rbd+size", path, "--with-snapshots", "1", *options)
+        self.d.pvesm("import", target, "rbd+size", path, "--with-snapshots", "1", *options)
+        os.unlink(path)
+
+    def test_copies_have_what_a_rollback_has_changed(self):
+        """The rollback restores an overwritten object and a trimmed one, and removes the last, which is short."""
+        pool = self.add_rbd()
+        volume = self.d.alloc("kube", vmid=100, size="16M")
+        self.history(pool, "vm-100-disk-0", "i.resize((12 << 20) + 8192); put('a', 0, 1, 2); i.create_snap('installed'); "
+                     "put('b', 2); i.create_snap('good'); put('c', 0, 3); i.discard(1 << 22, 1 << 22); i.create_snap('broken')")
+        self.send(volume, "kube:vm-101-disk-0")
+        self.d.pvesm("snapshot", "rollback", volume, "good")
+        self.d.pvesm("copy", volume, "kube:vm-102-disk-0")
+        self.assert_same_states(pool, "vm-100-disk-0", "vm-102-disk-0")
+        self.d.pvesm("snapshot", "add", volume, "again")
+        self.send(volume, "kube:vm-101-disk-0", "--base", "broken")
+        self.assert_same_states(pool, "vm-100-disk-0", "vm-101-disk-0")
+
+    def test_the_export_of_a_clone_has_what_a_rollback_has_uncovered(self):
+        pool = self.add_rbd()
+        base = self.d.alloc("kube", vmid=100, size="8M")
+        self.history(pool, "vm-100-disk-0", "put('t', 0, 1)")
+        base = self.d.done(self.d.post(self.d.at("kube", "/template"), volume=base))
+        clone = self.d.done(self.d.post(self.d.at("kube", "/clone"), volume=base, vmid=200))
+        self.history(pool, "vm-200-disk-0", "i.create_snap('new'); put('c', 0); i.discard(1 << 22, 1 << 22); i.create_snap('used')")
+        self.d.pvesm("snapshot", "rollback", clone, "new")
+        self.send(clone, "kube:vm-201-disk-0")
+        self.assert_same_states(pool, "vm-200-disk-0", "vm-201-disk-0")
+
 
 class Contract(CephTest):
     """The suite of every plugin, on a pool."""
