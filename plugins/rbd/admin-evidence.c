@@ -10,6 +10,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/str.h"
 #include "wire/json-rows.h"
 
 #define SAMPLE_MAX 20000u /* number of objects to read; takes 0.1 to 0.5 s */
@@ -83,6 +84,12 @@ const char *object_application(const char *name)
 
 /* --- the evidence */
 
+/* Such objects may be in another pool than their image. */
+static bool is_image_data(const char *name)
+{
+        return str_skip(name, "rbd_data.") || str_skip(name, "journal_data.");
+}
+
 static void count_object(PoolEvidence *e, const char *name)
 {
         const char *application = object_application(name);
@@ -93,6 +100,7 @@ static void count_object(PoolEvidence *e, const char *name)
                         (void) snprintf(e->other_example, sizeof(e->other_example), "%s", name);
         } else if (strcmp(application, "rbd") == 0) {
                 e->n_rbd++;
+                e->n_image_data += is_image_data(name);
         } else if (strcmp(application, "cephfs") == 0) {
                 e->n_cephfs++;
         } else {

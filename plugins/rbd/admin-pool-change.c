@@ -7,10 +7,14 @@
  */
 #include "rbd/admin.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <rbd/librbd.h>
 #include <sys/stat.h>
+
+#include "rbd/store.h"
+#include "wire/json-rows.h"
 
 #define DATA_SUFFIX "-data"
 #define STEP_MS 20000 /* for each step: the PGs of a new pool must become active first */
@@ -383,89 +387,158 @@ static int refuse_images(const char *pool, const char *where, size_t n, const ch
                                n == 1 ? "" : "s", where, example);
 }
 
-/* Refuses if a namespace ("": the default one) has images, also in its trash. */
-static int check_images(Admin *a, const char *pool, const char *namespace, STORAGED_ERR)
+/* The search for images that need a pool. */
+typedef struct Search {
+        Admin *admin;
+        const char *wanted; /* that pool */
+        int64_t wanted_id;
+        const char *pool, *namespace; /* where the search is now */
+        rados_ioctx_t io;
+} Search;
+
+static int fail_listing(const Search *s, int code, STORAGED_ERR)
 {
-        AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;
-        rbd_image_spec_t images[1] = { 0 };
-        rbd_trash_image_info_t trash[1] = { 0 };
-        size_t n = 1;
-        int r = ceph_cluster_open_pool(&a->cluster, pool, namespace, &io, err);
-
-        if (r < 0)
-                return r;
-        r = rbd_list2(io, images, &n);
-        if (r == -ERANGE || (r >= 0 && n > 0)) {
-                r = refuse_images(pool, *namespace ? " in a namespace" : "", n, r >= 0 ? images[0].name : "…", err);
-                rbd_image_spec_list_cleanup(images, r >= 0 ? n : 0);
-                return r;
-        }
-        n = 1;
-        r = rbd_trash_list(io, trash, &n);
-        if (r == -ERANGE || (r >= 0 && n > 0)) {
-                const char *example = r >= 0 ? trash[0].name : "…";
-
-                r = refuse_images(pool, " in its trash", n, example, err);
-                return r;
-        }
-        return r < 0 && r != -ENOENT && r != -EOPNOTSUPP
-                       ? ceph_fail(&a->cluster, r, err, "list the images of pool '%s'", pool)
-                       : 0;
+        return ceph_fail(&s->admin->cluster, code, err, "list the images of pool '%s'", s->pool);
 }
 
-static int check_namespaces(Admin *a, const char *pool, STORAGED_ERR)
+/* `where` and `n` describe the list that the image is in. Opening each image would take ten requests instead of one. */
+static int check_image(const Search *s, const char *id, const char *name, const char *where, size_t n, STORAGED_ERR)
+{
+        char header[NAME_MAX_BYTES];
+        uint64_t data_pool = 0;
+        int r;
+
+        if (strcmp(s->pool, s->wanted) == 0)
+                return refuse_images(s->pool, where, n, name, err);
+        ceph_watch_again(&s->admin->cluster.watch);
+        (void) snprintf(header, sizeof(header), "rbd_header.%s", id);
+        r = rados_exec(s->io, header, "rbd", "get_data_pool", "", 0, (char *) &data_pool, sizeof(data_pool));
+        if (r < 0) /* without a header it was just removed, or has format 1, which knows no data pools */
+                return r == -ENOENT ? 0 : fail_listing(s, r, err);
+        if ((int64_t) le64toh(data_pool) != s->wanted_id)
+                return 0;
+        return error_set_param(err, -EBUSY, "pool-name",
+                               "pool '%s' holds the data of images, such as '%s/%s%s%s': remove them first, also from "
+                               "the trash",
+                               s->wanted, s->pool, s->namespace, *s->namespace ? "/" : "", name);
+}
+
+static int check_images(const Search *s, STORAGED_ERR)
+{
+        AUTO(freep) rbd_image_spec_t *images = NULL;
+        size_t n = 0;
+        int r = image_list_all(s->io, &images, &n);
+
+        if (r < 0)
+                return fail_listing(s, r, err);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                r = check_image(s, images[i].id, images[i].name, *s->namespace ? " in a namespace" : "", n, err);
+        rbd_image_spec_list_cleanup(images, n);
+        return r;
+}
+
+static int check_trash(const Search *s, STORAGED_ERR)
+{
+        AUTO(freep) rbd_trash_image_info_t *images = NULL;
+        size_t n = 0;
+        int r = image_list_trash(s->io, &images, &n);
+
+        if (r < 0)
+                return fail_listing(s, r, err);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                r = check_image(s, images[i].id, images[i].name, " in its trash", n, err);
+        rbd_trash_list_cleanup(images, n);
+        return r;
+}
+
+static int check_namespace(Search *s, const char *namespace, STORAGED_ERR)
+{
+        int r;
+
+        s->namespace = namespace;
+        rados_ioctx_set_namespace(s->io, namespace);
+        r = check_images(s, err);
+        return r < 0 ? r : check_trash(s, err);
+}
+
+static int check_namespaces(Search *s, STORAGED_ERR)
 {
         AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;
         char names[16384] = "";
         size_t size = sizeof(names);
-        int r = ceph_cluster_open_pool(&a->cluster, pool, NULL, &io, err);
+        int r = ceph_cluster_open_pool(&s->admin->cluster, s->pool, NULL, &io, err);
 
         if (r < 0)
                 return r;
         r = rbd_namespace_list(io, names, &size);
         if (r < 0 && r != -ENOENT)
-                return ceph_fail(&a->cluster, r, err, "list the namespaces of pool '%s'", pool);
-        for (const char *s = names; r >= 0 && s < names + size && *s; s += strlen(s) + 1) {
-                int r2 = check_images(a, pool, s, err);
+                return ceph_fail(&s->admin->cluster, r, err, "list the namespaces of pool '%s'", s->pool);
+        s->io = io;
+        r = check_namespace(s, "", err);
+        for (const char *name = names; r >= 0 && name < names + size && *name; name += strlen(name) + 1)
+                r = check_namespace(s, name, err);
+        return r;
+}
 
-                if (r2 < 0)
-                        return r2;
+/* Searches all pools: a data pool lists no object of an image that is still empty, or has data only in snapshots. */
+static int check_pools(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR)
+{
+        Search s = { a, json_get_string(pool, "pool_name"), json_get_int(pool, "pool", 0) };
+        json_object *pools = json_get(m->osd_map, "pools");
+        int r = 0;
+
+        CEPH_WATCH(&a->cluster.watch, 60000, "check whether pool '%s' is in use", s.wanted);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(pools); i++) {
+                json_object *row = json_object_array_get_idx(pools, i);
+
+                s.pool = json_get_string(row, "pool_name");
+                if (!pool_is_erasure(row))
+                        r = check_namespaces(&s, err);
         }
-        return check_images(a, pool, "", err);
+        return r;
+}
+
+int pool_check_empty(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR)
+{
+        const char *name = json_get_string(pool, "pool_name");
+        PoolEvidence e;
+        int r = pool_evidence(a, name, pool_count_objects(m, name), NULL, &e, err);
+
+        if (r < 0)
+                return r;
+        if (e.file_system[0])
+                return error_set_param(err, -EBUSY, "pool-name", "pool '%s' belongs to the file system '%s'", name,
+                                       e.file_system);
+        if (e.n_seen > e.n_rbd)
+                return error_set_param(
+                        err, -EBUSY, "pool-name",
+                        "pool '%s' contains objects that don't belong to images: %llu of %llu that were checked", name,
+                        (unsigned long long) (e.n_seen - e.n_rbd), (unsigned long long) e.n_seen);
+        r = check_pools(a, m, pool, err);
+        if (r >= 0 && (e.n_image_data > 0 || e.is_sampled))
+                return error_set_param(
+                        err, -EBUSY, "pool-name",
+                        "pool '%s' contains data of images: %llu objects; find their owner with `rados ls --all`", name,
+                        (unsigned long long) (e.is_sampled ? e.n_objects : e.n_image_data));
+        return r;
 }
 
 static int check_unused(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR)
 {
         const char *name = json_get_string(pool, "pool_name"), *application = NULL,
                    *storages = admin_get(a, "storages");
-        uint64_t n_objects = pool_count_objects(m, name), n_foreign;
-        PoolEvidence e;
         int r;
 
         if (storages)
                 return error_set_param(err, -EBUSY, "pool-name",
                                        "pool '%s' is used by storage %s: remove the storage first", name, storages);
-        r = pool_evidence(a, name, n_objects, NULL, &e, err);
+        r = pool_check_empty(a, m, pool, err);
         if (r < 0)
                 return r;
-        if (e.file_system[0])
-                return error_set_param(err, -EBUSY, "pool-name", "pool '%s' belongs to the file system '%s'", name,
-                                       e.file_system);
         if (pool_applications(pool, &application) > 1 || (application && strcmp(application, "rbd") != 0))
                 return error_set_param(err, -EBUSY, "pool-name", "pool '%s' is used by the application '%s'", name,
                                        application);
-        n_foreign = e.n_cephfs + e.n_rgw + e.n_other;
-        if (n_foreign > 0)
-                return error_set_param(
-                        err, -EBUSY, "pool-name",
-                        "pool '%s' contains objects that don't belong to images: %llu of %llu that were checked", name,
-                        (unsigned long long) n_foreign, (unsigned long long) e.n_seen);
-        if (pool_is_erasure(pool))
-                return e.n_rbd > 0 ? error_set_param(err, -EBUSY, "pool-name",
-                                                     "pool '%s' contains data of images: %llu objects", name,
-                                                     (unsigned long long) n_objects)
-                                   : 0;
-        return check_namespaces(a, name, err);
+        return 0;
 }
 
 int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)
@@ -482,10 +555,7 @@ int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)
         pool = pool_find(a, &m, name ? name : "", err);
         if (!pool)
                 return -ENOENT;
-        {
-                CEPH_WATCH(&a->cluster.watch, 60000, "check whether pool '%s' is in use", name);
-                r = check_unused(a, &m, pool, err);
-        }
+        r = check_unused(a, &m, pool, err);
         if (r < 0 || storaged_config_get_bool(a->args, "dry-run"))
                 return r;
         r = pool_delete(a, name, err);

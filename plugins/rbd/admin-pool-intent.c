@@ -12,7 +12,6 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#define READY_OBJECTS 2u /* rbd_directory, rbd_info */
 #define NOTE_MAX 4096u
 
 static void note_path(const Admin *a, const char *pool, char *ret, size_t size)
@@ -85,19 +84,27 @@ static json_object *read_note(const char *path)
         return n <= 0 ? NULL : ceph_mon_parse(text, (size_t) n);
 }
 
-static int undo_pool(Admin *a, const PoolMap *m, const char *pool, STORAGED_ERR)
+static int undo_pool(Admin *a, const char *pool, STORAGED_ERR)
 {
+        AUTO(pool_map_deinit) PoolMap m = { 0 };
+        json_object *row;
         int r;
 
-        if (!pool || !pool_find(a, m, pool, NULL))
+        if (!pool)
                 return 0;
-        if (pool_count_objects(m, pool) > READY_OBJECTS)
+        r = pool_map_read(a, &m, err);
+        row = r < 0 ? NULL : pool_find(a, &m, pool, NULL);
+        if (!row)
+                return r;
+        r = pool_check_empty(a, &m, row, err);
+        if (r == -EBUSY)
                 return error_set_param(
                         err, -EBUSY, "pool-name",
                         "pool '%s' was left by an interrupted creation, but now contains data, so it was not removed: "
                         "set its application with `pvesm ceph repair`, or remove it yourself",
                         pool);
-        r = pool_delete(a, pool, err);
+        if (r >= 0)
+                r = pool_delete(a, pool, err);
         if (r >= 0)
                 admin_log(a, "removed pool %s, left by an interrupted creation", pool);
         return r;
@@ -119,7 +126,6 @@ static void undo_client(Admin *a, json_object *note)
 
 int pool_intent_undo(Admin *a, const char *pool, STORAGED_ERR)
 {
-        AUTO(pool_map_deinit) PoolMap m = { 0 };
         AUTO_JSON *note = NULL;
         const char *fsid, *profile;
         char path[600], ours[40] = "";
@@ -138,11 +144,9 @@ int pool_intent_undo(Admin *a, const char *pool, STORAGED_ERR)
                                        "the creation of pool '%s' was interrupted on another cluster (%s): repeat it "
                                        "there, or remove %s",
                                        pool, fsid ? fsid : "?", path);
-        r = pool_map_read(a, &m, err);
+        r = undo_pool(a, json_get_string(note, "pool"), err);
         if (r >= 0)
-                r = undo_pool(a, &m, json_get_string(note, "pool"), err);
-        if (r >= 0)
-                r = undo_pool(a, &m, json_get_string(note, "data"), err);
+                r = undo_pool(a, json_get_string(note, "data"), err);
         if (r < 0)
                 return r;
         {

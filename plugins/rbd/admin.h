@@ -54,6 +54,8 @@ bool pool_is_untagged(const PoolMap *m, json_object *pool, bool is_empty_counted
 int act_pool_create(Admin *a, json_object **ret, STORAGED_ERR);
 int act_pool_set(Admin *a, json_object **ret, STORAGED_ERR);
 int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR);
+/* -EBUSY: the pool, a row of `m`, holds or is meant to hold somebody's data. Sets a watch of its own. */
+int pool_check_empty(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR);
 int pool_delete(Admin *a, const char *pool, STORAGED_ERR);
 /* Sets the application of the pool, and prepares an rbd pool for images unless it is erasure coded. */
 int pool_enable_application(Admin *a, const char *pool, bool is_erasure, const char *application, STORAGED_ERR);
@@ -82,6 +84,7 @@ int pool_intent_undo(Admin *a, const char *pool, STORAGED_ERR);
 
 typedef struct PoolEvidence {
         uint64_t n_rbd, n_cephfs, n_rgw, n_other, n_seen, n_objects;
+        uint64_t n_image_data;   /* those of n_rbd that hold what was written to an image */
         bool is_sampled;         /* not all objects were checked */
         char file_system[128];   /* a file system that uses the pool, or "" */
         char storages[256];      /* storages that use it, or "" */

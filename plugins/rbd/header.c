@@ -305,14 +305,9 @@ int headers_list(RbdStore *s, ImageHeaders *ret, STORAGED_ERR)
 {
         AUTO(headers_deinit) ImageHeaders h = { 0 };
         rbd_image_spec_t *images = NULL;
-        size_t n = 1024;
-        int r;
+        size_t n = 0;
+        int r = image_list_all(s->io, &images, &n);
 
-        do {
-                free(images);
-                images = calloc(n, sizeof(*images));
-                r = images ? rbd_list2(s->io, images, &n) : -ENOMEM;
-        } while (r == -ERANGE); /* n is now the required size */
         if (r >= 0) {
                 r = headers_from_list(images, n, &h);
                 rbd_image_spec_list_cleanup(images, n);

@@ -234,3 +234,39 @@ int image_remove_snapshot(RbdStore *s, rbd_image_t image, const char *name, cons
                 r = rbd_snap_remove(image, snap);
         return r < 0 && r != -ENOENT ? image_fail(s, r, "remove a snapshot of", name, err) : 0;
 }
+
+int image_list_all(rados_ioctx_t io, rbd_image_spec_t **ret, size_t *ret_n)
+{
+        AUTO(freep) rbd_image_spec_t *images = NULL;
+        size_t n = 1024;
+        int r;
+
+        do {
+                free(images);
+                images = calloc(n, sizeof(*images));
+                r = images ? rbd_list2(io, images, &n) : -ENOMEM;
+        } while (r == -ERANGE); /* n is now the required size */
+        if (r < 0)
+                return r;
+        *ret = TAKE(images);
+        *ret_n = n;
+        return 0;
+}
+
+int image_list_trash(rados_ioctx_t io, rbd_trash_image_info_t **ret, size_t *ret_n)
+{
+        AUTO(freep) rbd_trash_image_info_t *images = NULL;
+        size_t n = 64;
+        int r;
+
+        do {
+                free(images);
+                images = calloc(n, sizeof(*images));
+                r = images ? rbd_trash_list(io, images, &n) : -ENOMEM;
+        } while (r == -ERANGE); /* n is now the required size */
+        if (r < 0)
+                return r;
+        *ret = TAKE(images);
+        *ret_n = n;
+        return 0;
+}

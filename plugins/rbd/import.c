@@ -320,15 +320,11 @@ int import_clean(RbdStore *s, STORAGED_ERR)
         const struct storaged_host *host = s->cluster.host;
         AUTO(freep) rbd_image_spec_t *images = NULL;
         char ours[128];
-        size_t n = 1024;
+        size_t n = 0;
         int r;
 
         (void) snprintf(ours, sizeof(ours), TEMPORARY "%.64s~", host->node);
-        do {
-                free(images);
-                images = calloc(n, sizeof(*images));
-                r = images ? rbd_list2(s->io, images, &n) : -ENOMEM;
-        } while (r == -ERANGE); /* n is now the required size */
+        r = image_list_all(s->io, &images, &n);
         if (r < 0)
                 return ceph_fail(&s->cluster, r, err, "list the images of pool '%s'", s->pool);
         for (size_t i = 0; i < n; i++) {

@@ -36,6 +36,9 @@ static inline __attribute__((unused)) void image_closep(rbd_image_t *image)
         if (*image)
                 (void) rbd_close(*image);
 }
+/* The images of a namespace, or of its trash. Pass *ret to librbd's cleanup function, then free it. */
+int image_list_all(rados_ioctx_t io, rbd_image_spec_t **ret, size_t *ret_n);
+int image_list_trash(rados_ioctx_t io, rbd_trash_image_info_t **ret, size_t *ret_n);
 /* 1: the image exists; 0: it doesn't. One request. */
 int image_exists(RbdStore *s, const char *name, STORAGED_ERR);
 /* -EBUSY if a client has it open; `err` contains its address. */

@@ -238,17 +238,11 @@ typedef int (*RemovalFn)(RbdStore *s, const rbd_trash_image_info_t *info, const 
 static int each_removal(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
 {
         AUTO(freep) rbd_trash_image_info_t *entries = NULL;
-        size_t n = 64;
-        int r;
+        size_t n = 0;
+        int r = image_list_trash(s->io, &entries, &n);
 
-        do {
-                free(entries);
-                entries = calloc(n, sizeof(*entries));
-                r = entries ? rbd_trash_list(s->io, entries, &n) : -ENOMEM;
-        } while (r == -ERANGE); /* n is now the required size */
         if (r < 0)
                 return ceph_fail(&s->cluster, r, to->err, "list the trash of pool '%s'", s->pool);
-        r = 0;
         for (size_t i = 0; r == 0 && i < n; i++) {
                 char node[MARK_MAX];
 

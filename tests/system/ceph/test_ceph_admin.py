@@ -401,6 +401,27 @@ class Pools(Admin):
             self.refused(self.ceph("pool", "create", name, check=False), "pool")
         self.assertEqual(self.pools(), ["rbd"])
 
+    def test_destroy_refuses_the_data_pool_of_images_elsewhere(self):
+        ceph.make_pools(self.lab, ["heads", "bulk"])
+        for step, said in (
+                ("r.namespace_create(io('heads'), 'team'); r.create(team, 'db', 4 << 20, data_pool='bulk')", "'heads/team/db'"),
+                ("with rbd.Image(team, 'db') as i: i.write(b'rows', 0)", "'heads/team/db'"),
+                ("with rbd.Image(team, 'db') as i: i.create_snap('only'); i.discard(0, 4 << 20)", "'heads/team/db'"),
+                ("with rbd.Image(team, 'db') as i: i.remove_snap('only')\nr.trash_move(team, 'db')", "'heads/team/db'"),
+                ("r.trash_remove(team, list(r.trash_list(team))[0]['id']); io('bulk', 'team').write_full('rbd_data.9.ab.0', b'x')", "rados ls")):
+            self.python(f"r, team = rbd.RBD(), io('heads', 'team')\n{step}")
+            self.refused(self.ceph("pool", "remove", "bulk", check=False), "data of images", said)
+        self.python("io('bulk', 'team').remove_object('rbd_data.9.ab.0'); rbd.RBD().create(io('heads'), 'unrelated', 4 << 20)")
+        self.ceph("pool", "remove", "bulk")
+        self.assertNotIn("bulk", self.pools())
+
+    def test_an_interrupted_creation_keeps_what_became_a_data_pool(self):
+        self.d.stop()
+        self.d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.pool-create.made=kill"})
+        self.refused(self.ceph("pool", "add", "bulk", check=False))
+        self.python("rbd.RBD().create(io(sys.argv[1]), 'db', 4 << 20, data_pool='bulk')", self.fresh_pool("heads"))
+        self.refused(self.ceph("pool", "add", "bulk", check=False), "now contains data")
+
     def test_destroy_refuses_what_others_use(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
@@ -521,6 +542,9 @@ class ErasureCoded(Admin):
         self.refused(self.ceph("pool", "destroy", "ec-data", check=False), "ecstore")
         self.d.pvesm("remove", "ecstore")
         self.refused(self.ceph("pool", "destroy", "ec-data", check=False), "data of images")
+        self.python("rbd.RBD().remove(io('ec'), 'vm-100-disk-0')")
+        self.ceph("pool", "remove", "ec-data")
+        self.assertNotIn("ec-data", self.pools())
 
     def test_a_profile_that_is_refused_leaves_nothing(self):
         self.refused(self.ceph("pool", "create", "ec", "--erasure-coding", "k=2,m=1,failure-domain=planet", check=False), "planet")
