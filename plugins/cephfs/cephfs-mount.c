@@ -83,21 +83,6 @@ typedef struct CephPlan {
         bool is_v2;
 } CephPlan;
 
-static int check_kernel(STORAGED_ERR)
-{
-        char dir[192], path[sizeof(dir) + sizeof("/modules.dep")];
-
-        if (mount_file_has_word("/proc/filesystems", "ceph"))
-                return 0;
-        mount_modules_dir(dir, sizeof(dir));
-        (void) snprintf(path, sizeof(path), "%s/modules.dep", dir);
-        if (mount_file_has_word(path, "ceph.ko"))
-                return 0; /* mounting loads the module */
-        return error_set(err, -EOPNOTSUPP,
-                         "this kernel has no CephFS client (ceph is not in /proc/filesystems, and there is no module "
-                         "for it): set fuse 1, or use a kernel with CONFIG_CEPH_FS");
-}
-
 static int mount_by_kernel(const MountPlan *plan, const char *path, STORAGED_ERR)
 {
         const CephPlan *p = (const CephPlan *) plan;
@@ -122,7 +107,7 @@ static int make_by_kernel(CephFs *f, const char *path, const char *options, bool
         CephPlan p = { .plan.mount = mount_by_kernel, .fs = f, .options = options };
         AUTO(freep) char *source = NULL;
         char monitors[512];
-        int r = check_kernel(err);
+        int r = ceph_kernel_load(&f->cluster, "ceph", err);
 
         if (r >= 0)
                 r = ceph_kernel_monitors(&f->cluster, monitors, sizeof(monitors), &p.is_v2, err);

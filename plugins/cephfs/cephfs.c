@@ -524,7 +524,7 @@ static struct storaged_plugin cephfs_plugin = {
         .act = cephstore_act,
         FILESTORE_OPERATIONS,
         /* ceph-fuse needs this, too. */
-        .capabilities = STORAGED_CAPABILITIES_FILES " CAP_SYS_ADMIN" FILESTORE_CAPABILITIES,
+        .capabilities = STORAGED_CAPABILITIES_FILES " CAP_SYS_ADMIN CAP_SYS_MODULE" FILESTORE_CAPABILITIES,
 };
 
 STORAGED_REGISTER(cephfs_plugin)

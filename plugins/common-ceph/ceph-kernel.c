@@ -7,17 +7,50 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/keyctl.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common-ceph/ceph-keyring.h"
 #include "common-ceph/ceph-monitors.h"
+#include "common/sysfs.h"
 
 #define TEXT_MAX 8192
+#define MODPROBE_MS 30000
+
+/* A module has its directory before it is ready. One that is built in has no state, and modprobe succeeds for it. */
+static bool is_loaded(const char *module)
+{
+        char path[64], state[16];
+
+        (void) snprintf(path, sizeof(path), "/sys/module/%s/initstate", module);
+        return sysfs_text(AT_FDCWD, path, state, sizeof(state)) > 0 && strcmp(state, "live") == 0;
+}
+
+int ceph_kernel_load(CephCluster *c, const char *module, STORAGED_ERR)
+{
+        const char *argv[] = { "modprobe", module, NULL };
+        const struct storaged_proc proc = {
+                .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = MODPROBE_MS
+        };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (is_loaded(module))
+                return 0;
+        r = c->host->proc_run(c->host->handle, &proc, &result, &why);
+        free(result.out);
+        if (r >= 0 && result.status == 0)
+                return 0;
+        return error_set(err, -EOPNOTSUPP, "can't load the kernel module %s (%.300s): install it, or set %s", module,
+                         r < 0 ? why.text : result.last_error, strcmp(module, "rbd") == 0 ? "krbd 0" : "fuse 1");
+}
 
 /* The key of the cluster's user, from a keyring or from a file with only the key. */
 static int find_key(const CephCluster *c, const char *path, char text[static TEXT_MAX], char key[static CEPH_KEY_MAX])
@@ -64,8 +97,8 @@ int ceph_kernel_give_key(CephCluster *c, STORAGED_ERR)
         explicit_bzero(text, sizeof(text));
         explicit_bzero(key, sizeof(key));
         explicit_bzero(payload, sizeof(payload));
-        return r < 0 ? error_set(err, r, "storage '%s': the kernel rejects the key of %s: %s%s", c->storage, name,
-                                 strerror(-r), r == -ENODEV ? " (it has no Ceph client: run `modprobe libceph`)" : "")
+        return r < 0 ? error_set(err, r, "storage '%s': the kernel rejects the key of %s: %s", c->storage, name,
+                                 strerror(-r))
                      : 0;
 }
 

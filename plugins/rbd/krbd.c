@@ -79,6 +79,16 @@ int krbd_path(RbdStore *s, const char *name, const char *snap, char *ret, size_t
 
 /* --- mapping */
 
+int krbd_load(RbdStore *s, STORAGED_ERR)
+{
+        int r;
+
+        ceph_watch_pause(&s->cluster.watch); /* on a node that is booting, this can be slow */
+        r = ceph_kernel_load(&s->cluster, "rbd", err);
+        ceph_watch_resume(&s->cluster.watch);
+        return r;
+}
+
 static int bus_write(RbdStore *s, const char *file, const char *text)
 {
         char path[64];
@@ -115,8 +125,10 @@ static int map(RbdStore *s, const char *name, const char *snap, const char *more
 {
         char monitors[512], command[2048];
         bool is_v2;
-        int r = ceph_kernel_give_key(&s->cluster, err);
+        int r = krbd_load(s, err);
 
+        if (r >= 0)
+                r = ceph_kernel_give_key(&s->cluster, err);
         if (r >= 0)
                 r = ceph_kernel_monitors(&s->cluster, monitors, sizeof(monitors), &is_v2, err);
         if (r < 0)
@@ -127,9 +139,6 @@ static int map(RbdStore *s, const char *name, const char *snap, const char *more
                         snap ? snap : "-");
         ceph_watch_again(&s->cluster.watch); /* the kernel connects anew, and needs its whole mount_timeout */
         r = bus_write(s, "add", command);
-        if (r == -ENOENT && access(BUS, F_OK) != 0)
-                return error_set(err, r, "storage '%s': the kernel module rbd is not loaded: run `modprobe rbd`",
-                                 s->cluster.storage);
         return r < 0 ? image_fail(s, r, "map", name, err) : 0;
 }
 

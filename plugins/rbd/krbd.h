@@ -3,6 +3,8 @@
 /* Images as block devices of the kernel (krbd 1). */
 #include "rbd/store.h"
 
+/* Loads the kernel's module unless it is loaded. A watch must be set. */
+int krbd_load(RbdStore *s, STORAGED_ERR);
 /*
  * /dev/rbd-pve/<fsid>/<pool>[/<namespace>]/<image>[@<snapshot>], which krbd_map() creates. Needs the id of the cluster,
  * so it connects.

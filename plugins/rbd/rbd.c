@@ -221,6 +221,7 @@ static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR
 {
         RbdStore *s = self;
         struct storaged_status found = { .size = ret->size };
+        struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
         CEPH_WATCH(&s->cluster.watch, CEPH_STATUS_MS, "read pool '%s'", s->pool);
@@ -229,6 +230,9 @@ static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR
                 return r;
         found.is_active = true;
         add_health(s, &found);
+        /* It stays active, as its volumes can still be listed and moved. */
+        if (s->is_krbd && krbd_load(s, &why) < 0)
+                ceph_add_reason(&found, "krbd", why.text);
         *ret = found;
         return 0;
 }
@@ -489,8 +493,8 @@ static struct storaged_plugin rbd_plugin = {
         .act = rbd_act,
         .export_stream = rbdstore_export_stream,
         .import_stream = rbdstore_import_stream,
-        /* Keyrings may belong to another user; the kernel requires CAP_SYS_ADMIN to map an image. */
-        .capabilities = "CAP_DAC_OVERRIDE CAP_SYS_ADMIN",
+        /* Keyrings may belong to another user; the kernel requires CAP_SYS_ADMIN to map an image, and its module. */
+        .capabilities = "CAP_DAC_OVERRIDE CAP_SYS_ADMIN CAP_SYS_MODULE",
 };
 
 STORAGED_REGISTER(rbd_plugin)

@@ -144,7 +144,7 @@ class Moves(Tasks, LabCase):
     def bring_up(cls):
         told = super().bring_up()
         ceph.make_pools(cls.lab, ["librbd", "krbd"])
-        lines = ["set -e", "modprobe -a rbd dm-thin-pool"]
+        lines = ["set -e", "modprobe dm-thin-pool"]
         for lun, group in enumerate(("lv", "qlv"), 1):  # old data shows if a move skips zeroes
             lines += [f"yes | dd of={san.device(lun)} bs=1M seek=1 count=48 iflag=fullblock oflag=direct status=none",
                       f"vgcreate -q --shared {group} {san.device(lun)}"]

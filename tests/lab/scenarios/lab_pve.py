@@ -133,8 +133,6 @@ class Rbd(LabPlayer, LabCase):
         for pool, krbd in (("mapped", 1), ("direct", 0)):
             self.sh("n1", f"pvesm add rbd {pool} --pool {pool} --monhost 10.77.1.250 --keyring /share/ceph/keyring "
                           f"--content images,rootdir --krbd {krbd}")
-        for node in NODES:
-            self.sh(node, "modprobe rbd")
 
     def format_for(self, recorded):
         return "raw"

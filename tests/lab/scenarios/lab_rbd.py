@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import harness
 from harness import main, wait_until
 from labcase import LabCase
-from labkit import ceph
+from labkit import ceph, cluster, node
 
 
 FAULTS = ["cephfs.alloc.created", "cephfs.alloc.linked", "cephfs.resize.before", "cephfs.free.before", "cephfs.free.unlinked"]
@@ -22,11 +22,38 @@ class Krbd(LabCase):
     KIND = "rk"
     UP = ("--nodes", "1", "--luns", "0", "--lock", "none", "--ceph", "--mds", "1", "--storaged")
 
+    @classmethod
+    def bring_up(cls):
+        """storaged runs under the limits of its unit. The node has no systemd, so it gets the host's groups of system calls."""
+        told = super().bring_up()
+        for path in harness.as_unit("storaged"):
+            shutil.copy(path, cls.lab.share)
+        node.must(cls.lab, 1, "cat > /run/syscalls; printf '#!/bin/sh\\ncat /run/syscalls' > /run/stub; install /run/stub /usr/bin/systemd-analyze;"
+                              "echo /share/as-unit /share/storaged.service > /run/storaged-wrapper",
+                  stdin=harness.run("systemd-analyze", "--no-pager", "syscall-filter").out.encode())
+        cluster.restart_storaged(cls.lab, 1)
+        node.must(cls.lab, 1, "grep 'Seccomp:.2' /proc/$(cat /run/storaged.pid)/status")
+        return told
+
+    def setUp(self):
+        super().setUp()
+        wait_until(lambda: self.on(1, "modprobe -r ceph rbd libceph")[0] == 0, "no Ceph modules, as after a boot", 60, 0.5)
+
+    def test_a_module_that_does_not_load_is_reported(self):
+        there = "--monhost 10.77.1.250 --keyring /share/ceph/keyring"
+        self.addCleanup(self.must, 1, "rm -f /etc/modprobe.d/none.conf; pvesm remove early")
+        self.must(1, "printf 'install %s /bin/false\\n' rbd ceph > /etc/modprobe.d/none.conf")
+        ceph.make_pools(self.lab, ["early"])
+        self.must(1, f"pvesm add rbd early --pool early --krbd 1 {there} && pvesm alloc early 100 '' 4M")
+        for command in "activate early:vm-100-disk-0", "doctor":
+            self.assertRegex(self.on(1, f"pvesm {command} 2>&1")[1], "can't load the kernel module rbd .* krbd 0")
+        self.assertRegex(self.on(1, f"pvesm add cephfs none {there} 2>&1")[1], "can't load the kernel module ceph .* fuse 1")
+        self.must(1, "rm /etc/modprobe.d/none.conf; pvesm activate early:vm-100-disk-0 && udevadm settle && pvesm deactivate early:vm-100-disk-0")
+
     def test_an_image_is_a_block_device_while_it_is_active(self):
-        if self.on(1, "modprobe rbd")[0] != 0:
-            self.skipTest("the nodes' kernel has no module rbd")
         ceph.make_pools(self.lab, ["kube"])
         self.must(1, "pvesm add rbd kube --pool kube --monhost 10.77.1.250 --keyring /share/ceph/keyring --krbd 1")
+        self.addCleanup(self.must, 1, "pvesm remove kube")
         self.must(1, "pvesm alloc kube 100 '' 64M")
         path = self.must(1, "pvesm path kube:vm-100-disk-0")
         self.assertRegex(path, "^/dev/rbd-pve/[0-9a-f-]{36}/kube/vm-100-disk-0$")
@@ -52,8 +79,6 @@ class Krbd(LabCase):
         self.must(1, "rm -r /etc/pve/nodes/old; pvesm free kube:vm-100-disk-0")
 
     def test_a_file_system_mounted_by_the_kernel(self):
-        if self.on(1, "modprobe ceph")[0] != 0:
-            self.skipTest("the nodes' kernel has no module ceph")
         with open(f"{self.lab.share}/ceph/keyring", encoding="utf-8") as f:
             key = f.read().split("key = ")[1].split()[0]
         self.must(1, f"echo {key} > /tmp/secret")
@@ -78,8 +103,6 @@ class Krbd(LabCase):
 
     def test_contract_over_the_kernels_mount(self):
         """The suite of every plugin, unchanged, on the file system mounted by the kernel."""
-        if self.on(1, "modprobe ceph")[0] != 0:
-            self.skipTest("the nodes' kernel has no module ceph")
         share = self.lab.share
         with open(f"{share}/contract.json", "w", encoding="utf-8") as f:
             json.dump({"config": {"path": "@DIR@/mnt", "monhost": "10.77.1.250", "keyring": "/share/ceph/keyring",

@@ -67,7 +67,7 @@ class Story(LvmWords):
         self.addCleanup(ended.set)
 
     def set_up_node(self, n):
-        self.must(n, "modprobe rbd && install -D /share/hook/script /etc/storaged/export-hooks/filer &&"
+        self.must(n, "install -D /share/hook/script /etc/storaged/export-hooks/filer &&"
                      "install -D /share/ceph/keyring /etc/ceph/ceph.client.admin.keyring")
 
     def make_pool(self, name):
