@@ -31,6 +31,7 @@ static int apply(Engine *e, const Op *op, Change *own)
                 e->state_dirty = true;
         }
         if (own) {
+                e->first_own_index = e->first_own_index ?: before + 1;
                 own->ino = ino;
                 own->index = e->tree->version.index;
                 own->ticket = own->index != before ? db_ticket(e->db) : 0; /* no change: nothing to store or wait for */

@@ -75,6 +75,17 @@ bool engine_is_lock_abandoned(const Engine *e, const Node *lock)
         return true;
 }
 
+int engine_check_own_lock(const Engine *e, const Node *lock, bool must_be_inherited)
+{
+        if (e->phase != PHASE_ACTIVE && e->phase != PHASE_LOCAL)
+                return -EAGAIN;
+        if (!lock)
+                return -ENOENT;
+        if (must_be_inherited && e->first_own_index > 0 && lock->version.index >= e->first_own_index)
+                return -EBUSY;
+        return lock->writer == engine_nodeid(e) ? 0 : -EBUSY;
+}
+
 /* One clock decides: that of the member with the lowest node id. */
 void engine_deliver_lock_ask(Engine *e, const uint8_t *body, size_t len)
 {

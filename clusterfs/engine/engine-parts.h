@@ -85,6 +85,7 @@ struct Engine {
         ClusterLog log;
         TreeSink sink;
         uint32_t current_writer;
+        uint64_t first_own_index; /* of the first change that this process has made; 0: none yet */
         sd_event_source *db_io, *retry, *verify, *watch;
         uint64_t progress; /* counts what arrived while receiving; its value when `watch` was set */
         uint64_t progress_seen;

@@ -97,6 +97,8 @@ void engine_settle(Engine *e);
 int engine_ask_lock(Engine *e, uint64_t ino);
 /* Whether the node that holds this lock has left the cluster. Not if only its clusterfs has. */
 bool engine_is_lock_abandoned(const Engine *e, const Node *lock);
+/* 0 if this node has taken the lock, which may be NULL. See LockReclaim. -EAGAIN: the tree may be outdated. */
+int engine_check_own_lock(const Engine *e, const Node *lock, bool must_be_inherited);
 /* Adds an entry to the cluster log, here and on all members. */
 void engine_log(Engine *e, int priority, const char *tag, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 void engine_log_entry(Engine *e, const LogEntry *entry);

@@ -395,33 +395,60 @@ static bool is_idle(const Node *lock, uint32_t seconds)
         return seconds > 0 && now_usec() - lock->seen_usec >= seconds * USEC_PER_SEC;
 }
 
-/* To the other members this is the removal of an expired lock, which all versions understand. */
-static void ioctl_break(fuse_req_t req, fuse_ino_t ino, const LockBreak *call)
+/* *ret is NULL if there is no such lock. */
+static int find_lock(fuse_req_t req, fuse_ino_t ino, const char *name, const Node **ret)
 {
         FuseFs *fs = fusefs_of(req);
         const Node *dir = fusefs_node(fs, ino), *n = NULL;
-        int r = fuse_req_ctx(req)->uid != 0 ? -EPERM : is_name(call->name) ? engine_can_write(fs->engine) : -EINVAL;
+        int r = fuse_req_ctx(req)->uid != 0 ? -EPERM : is_name(name) ? engine_can_write(fs->engine) : -EINVAL;
 
         if (r >= 0 && dir)
-                n = tree_lookup(fusefs_tree(fs), dir, call->name, strlen(call->name));
-        if (r >= 0 && (!n || !node_is_lock(n)))
+                n = tree_lookup(fusefs_tree(fs), dir, name, strlen(name));
+        *ret = n && node_is_lock(n) ? n : NULL;
+        return *ret && n->n_children > 0 ? -EBUSY : r;
+}
+
+/* To the other members this is the removal of an expired lock, which all versions understand. */
+static void drop_lock(fuse_req_t req, const Node *n)
+{
+        Op op = { .type = OP_LOCK_DROP, .ino = n->ino, .term = n->version.term, .index = n->version.index };
+
+        submit_ioctl(req, &op);
+}
+
+static void ioctl_break(fuse_req_t req, fuse_ino_t ino, const LockBreak *call)
+{
+        const Node *n;
+        int r = find_lock(req, ino, call->name, &n);
+
+        if (r >= 0 && !n)
                 r = -ENOENT;
-        else if (r >= 0 && (n->n_children > 0 || (call->holder != 0 && call->holder != n->writer) ||
-                            !(is_idle(n, call->idle_s) || engine_is_lock_abandoned(fs->engine, n))))
+        else if (r >= 0 && ((call->holder != 0 && call->holder != n->writer) ||
+                            !(is_idle(n, call->idle_s) || engine_is_lock_abandoned(fusefs_of(req)->engine, n))))
                 r = -EBUSY;
         if (r < 0)
                 (void) fuse_reply_err(req, -r);
         else if (call->is_dry_run)
                 (void) fuse_reply_ioctl(req, 0, NULL, 0);
         else
-                submit_ioctl(req, &(Op) { .type = OP_LOCK_DROP,
-                                          .ino = n->ino,
-                                          .term = n->version.term,
-                                          .index = n->version.index });
+                drop_lock(req, n);
 }
 
-/* That of storaged/base/lock-break.h, and the two of storaged/base/fence.h, which make a change only if a lock is still
- * the same one. */
+static void ioctl_reclaim(fuse_req_t req, fuse_ino_t ino, const LockReclaim *call)
+{
+        const Node *n;
+        int r = find_lock(req, ino, call->name, &n);
+
+        if (r >= 0)
+                r = engine_check_own_lock(fusefs_of(req)->engine, n, call->must_be_inherited);
+        if (r >= 0 && n)
+                drop_lock(req, n);
+        else
+                (void) fuse_reply_err(req, -r);
+}
+
+/* Those of storaged/base/lock-break.h, and the two of storaged/base/fence.h, which make a change only if a lock is
+ * still the same one. */
 void fusefs_do_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg, struct fuse_file_info *fi, unsigned flags,
                      const void *in, size_t in_len, size_t out_max)
 {
@@ -435,6 +462,10 @@ void fusefs_do_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned cmd, void *arg, st
         (void) arg, (void) fi, (void) out_max;
         if (cmd == LOCK_BREAK_IOCTL && (flags & FUSE_IOCTL_DIR) && in_len == sizeof(LockBreak)) {
                 ioctl_break(req, ino, in);
+                return;
+        }
+        if (cmd == LOCK_RECLAIM_IOCTL && (flags & FUSE_IOCTL_DIR) && in_len == sizeof(LockReclaim)) {
+                ioctl_reclaim(req, ino, in);
                 return;
         }
         if ((!is_put && cmd != FENCE_IOCTL) || !(flags & FUSE_IOCTL_DIR) ||

@@ -17,3 +17,14 @@ typedef struct LockBreak {
 } LockBreak;
 
 #define LOCK_BREAK_IOCTL _IOW(0xcf, 3, LockBreak)
+
+/*
+ * Removes a lock of this node that the caller knows to have no holder. EBUSY: it is not such a lock. ENOENT, which any
+ * directory answers, also shows that this node's tree is current.
+ */
+typedef struct LockReclaim {
+        uint32_t must_be_inherited; /* it was neither taken nor renewed since clusterfs started */
+        char name[256];
+} LockReclaim;
+
+#define LOCK_RECLAIM_IOCTL _IOW(0xcf, 4, LockReclaim)

@@ -41,8 +41,9 @@
 #include "cluster/lock.h"
 
 #define NOTE_MAX 256
-#define NOTE_DELAY_SEC 2 /* from making a lock to noting it */
-#define MARGIN_SEC 10    /* for the removal to reach the cluster */
+#define OWN_PREFIX "storaged-" /* other programs may take the other locks, too */
+#define NOTE_DELAY_SEC 2       /* from making a lock to noting it */
+#define MARGIN_SEC 10          /* for the removal to reach the cluster */
 
 int lock_dir_init(LockDir *d, const char *cluster_dir, const char *state_dir, const char *name)
 {
@@ -128,6 +129,11 @@ static void shared_expire(const char *path)
         (void) utimensat(AT_FDCWD, path, zero, AT_SYMLINK_NOFOLLOW);
 }
 
+static bool is_unsupported(int error)
+{
+        return error == ENOTTY || error == ENOSYS || error == EOPNOTSUPP;
+}
+
 /* 1: it was removed, or would be; 0: it is not that holder's, or can't be broken here. */
 static int break_one(const char *parent, const char *name, LockBreak call)
 {
@@ -137,8 +143,7 @@ static int break_one(const char *parent, const char *name, LockBreak call)
                 return 0;
         if (dir >= 0 && ioctl(dir, LOCK_BREAK_IOCTL, &call) == 0)
                 return 1;
-        return errno == EBUSY || errno == ENOENT || errno == ENOTTY || errno == ENOSYS || errno == EOPNOTSUPP ? 0
-                                                                                                              : -errno;
+        return errno == EBUSY || errno == ENOENT || is_unsupported(errno) ? 0 : -errno;
 }
 
 int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *only, bool is_dry_run, StrList *ret)
@@ -281,6 +286,8 @@ static int try_take(LockDir *d)
         return r == -EEXIST ? r : make_and_note(d, d->path); /* NFS lacks RENAME_NOREPLACE */
 }
 
+static int recover_one(const char *path, const char *note);
+
 int lock_dir_take(LockDir *d)
 {
         int r = guard_check_mounted();
@@ -289,6 +296,9 @@ int lock_dir_take(LockDir *d)
                 return r;
         d->is_shared = is_fuse(d->parent);
         d->alive_usec = clock_usec(CLOCK_BOOTTIME);
+        d->is_removed = false;
+        if (d->is_shared && d->note_fd < 0)
+                (void) recover_one(d->path, d->note); /* the last chance, as its note is about to be emptied */
         note_open(d);
         r = try_take(d);
         if (r == -EEXIST) {
@@ -364,8 +374,10 @@ int lock_dir_drop(LockDir *d)
         if (!d->is_held)
                 return 0;
         guard = guard_take(d);
-        if (lock_dir_is_ours(d) && rmdir(d->path) < 0)
-                r = -errno;
+        if (lock_dir_is_ours(d)) {
+                d->is_removed = rmdir(d->path) == 0;
+                r = d->is_removed ? 0 : -errno;
+        }
         lock_dir_forget(d);
         if (r >= 0)
                 (void) unlink(d->note); /* if it stays, it refers to a directory that is gone */
@@ -418,11 +430,11 @@ static int recover_one(const char *path, const char *note)
         return rmdir(path) == 0 ? 1 : errno == ENOENT ? 0 : -errno;
 }
 
-int lock_dir_recover(const char *cluster_dir, const char *state_dir)
+int lock_dir_recover(const char *cluster_dir, const char *state_dir, const StrList *in_use)
 {
         AUTO(freep) char *notes = NULL, *parent = NULL;
         struct dirent *e;
-        int n = 0, r;
+        int n = 0, failure = 0, r;
         DIR *dir;
 
         r = str_printf(&notes, "%s/locks", state_dir);
@@ -436,7 +448,7 @@ int lock_dir_recover(const char *cluster_dir, const char *state_dir)
         while ((e = readdir(dir))) {
                 AUTO(freep) char *path = NULL, *note = NULL, *draft = NULL;
 
-                if (e->d_name[0] == '.')
+                if (e->d_name[0] == '.' || strlist_has(in_use, e->d_name))
                         continue;
                 if (str_printf(&path, "%s/%s", parent, e->d_name) < 0 ||
                     str_printf(&note, "%s/%s", notes, e->d_name) < 0)
@@ -446,8 +458,53 @@ int lock_dir_recover(const char *cluster_dir, const char *state_dir)
                         (void) rmdir(draft);
                 if (r >= 0)
                         (void) unlink(note);
+                else if (guard_covers(path))
+                        failure = r;
                 n += r > 0;
         }
         (void) closedir(dir);
+        return failure ?: n;
+}
+
+/* 1: it was removed; 0: it is gone, or may have a holder. */
+static int reclaim_one(const char *parent, const char *name)
+{
+        AUTO(closep) int dir = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        LockReclaim call = { .must_be_inherited = !str_skip(name, OWN_PREFIX) };
+
+        (void) snprintf(call.name, sizeof(call.name), "%s", name);
+        if (dir >= 0 && ioctl(dir, LOCK_RECLAIM_IOCTL, &call) == 0)
+                return 1;
+        return errno == EBUSY || errno == ENOENT ? 0 : -errno;
+}
+
+int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held)
+{
+        AUTO(freep) char *parent = NULL, *notes = NULL, *note = NULL, *boot = NULL, *last_boot = NULL;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int n = 0, r = reclaim_one(cluster_dir, "probe"); /* an outdated tree would lack the latest locks */
+        bool has_rebooted;
+
+        if (r < 0)
+                return is_unsupported(-r) ? 0 : r;
+        if (str_printf(&parent, "%s/priv/lock", cluster_dir) < 0 || str_printf(&notes, "%s/locks", state_dir) < 0 ||
+            str_printf(&note, "%s/.boot", notes) < 0)
+                return -ENOMEM;
+        r = fs_plain_list_dir(parent, &names);
+        if (r < 0 && r != -ENOENT)
+                return r;
+        has_rebooted = fs_read_file("/proc/sys/kernel/random/boot_id", NOTE_MAX, &boot, NULL) >= 0 &&
+                       fs_read_file(note, NOTE_MAX, &last_boot, NULL) >= 0 && !str_eq(boot, last_boot);
+        for (size_t i = 0; i < names.n; i++) {
+                if (strlist_has(held, names.items[i]) || (!has_rebooted && !str_skip(names.items[i], OWN_PREFIX)))
+                        continue;
+                r = reclaim_one(parent, names.items[i]);
+                if (r < 0)
+                        return r;
+                n += r;
+        }
+        if (boot && !str_eq(boot, last_boot) &&
+            (fs_mkdir_p(notes, 0700) < 0 || fs_write_atomic(note, boot, strlen(boot), 0600) < 0))
+                (void) unlink(note); /* or the next time would count as a reboot, too */
         return n;
 }

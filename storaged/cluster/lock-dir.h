@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/fileid.h"
+#include "base/str.h"
 
 #define LOCK_LIFE_SEC 120 /* others may take over a lock that was not renewed for this long */
 
@@ -15,6 +16,7 @@ typedef struct LockDir {
         char *note;          /* <state>/locks/<name> */
         bool is_shared;      /* on FUSE (pmxcfs, clusterfs), which orders all changes; else flock() does */
         bool is_held;
+        bool is_removed;   /* by us, since it was last taken */
         bool may_break;    /* if its holder has left the cluster */
         unsigned life_sec; /* LOCK_LIFE_SEC; only on a plain directory can it be another one */
         int fd;            /* O_PATH; keeps the inode number from being reused while the lock is held */
@@ -48,5 +50,13 @@ void lock_dir_forget(LockDir *d);
 bool lock_dir_is_fuse(const LockDir *d);
 /* Seconds since the lock was last renewed; -1 if there is no directory. */
 int64_t lock_dir_get_age(const LockDir *d);
-/* Removes the locks that a killed daemon with this state_dir held. Returns how many, or a negative errno. */
-int lock_dir_recover(const char *cluster_dir, const char *state_dir);
+
+/* These remove locks that have no holder any more. They return how many, or a negative errno: try again later. */
+
+/* Those that are noted in state_dir, except for the names that this daemon holds or waits for. */
+int lock_dir_recover(const char *cluster_dir, const char *state_dir, const StrList *in_use);
+/*
+ * On clusterfs, which knows the node of each lock, also those without a note: all from this node's earlier boots, and
+ * those that only storaged takes. This daemon must take none meanwhile.
+ */
+int lock_dir_reclaim(const char *cluster_dir, const char *state_dir, const StrList *held);

@@ -166,6 +166,8 @@ static void queue_begin(LockQueue *q, enum lock_work work)
         q->work = work;
         q->dir.may_break = may_break(q);
         q->begun_usec = clock_usec(CLOCK_BOOTTIME);
+        if (!l->may_block && guard_covers(q->dir.path)) /* the node has joined a cluster: this notes its boot */
+                locks_recover_soon(l);
         l->may_block = l->may_block || guard_covers(q->dir.path) || lock_dir_is_fuse(&q->dir);
         if (l->may_block && offload_submit(l->offload, &q->job) >= 0)
                 return;
@@ -269,6 +271,8 @@ static void work_done(OffloadJob *job)
         int r = 0;
 
         q->work = LOCK_WORK_NONE;
+        if (work == LOCK_WORK_DROP ? !q->dir.is_removed : q->result < 0)
+                locks_recover_soon(q->locks);
         if (work == LOCK_WORK_TAKE)
                 r = on_taken(q, q->result);
         else if (work == LOCK_WORK_RENEW)
@@ -399,8 +403,10 @@ static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
                 return 0;
         }
         if (r == 0) {
-                if (q->has_dir)
-                        lock_dir_forget(&q->dir); /* somebody took it over */
+                if (q->has_dir) { /* somebody took it over, or the file system was mounted again */
+                        lock_dir_forget(&q->dir);
+                        locks_recover_soon(q->locks);
+                }
                 q->has_dir = false;
                 queue_begin(q, LOCK_WORK_TAKE);
                 return 0;

@@ -62,7 +62,10 @@ struct ClusterLocks {
         sd_event *event;
         Offload *offload;
         bool may_block;      /* the directory is on FUSE, where system calls may hang */
-        OffloadJob recovery; /* removes the locks that the last storaged left, before any is taken */
+        OffloadJob recovery; /* removes the locks that this node has left behind */
+        sd_event_source *recovery_timer;
+        bool is_recovering;
+        StrList in_use, held; /* the names of all queues, and of those with a directory, when it began */
         int n_recovered;
         unsigned life_sec;
         const Membership *membership; /* NULL: only the file system knows about quorum */
@@ -79,6 +82,9 @@ static inline void locks_changed(const ClusterLocks *l)
         if (l->on_change)
                 l->on_change(l->userdata);
 }
+
+/* A lock may have been left in the cluster file system: removes it as soon as that can be written. */
+void locks_recover_soon(ClusterLocks *l);
 
 ClusterLock *lock_free(ClusterLock *lock);
 DEFINE_CLEANUP(ClusterLock *, lock_free)

@@ -15,32 +15,70 @@
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/str.h"
+#include "base/timer.h"
 #include "cluster/lock-queue.h"
 #include "cluster/membership.h"
 #include "wire/json.h"
 
 #define NAME_MAX_BYTES 200
+#define RECOVERY_PAUSE_USEC (300 * USEC_PER_MSEC)
 #define END_WAIT_USEC (3 * USEC_PER_SEC)
 
 static void recovery_run(OffloadJob *job)
 {
         ClusterLocks *l = job->userdata;
+        int n_noted = guard_check_mounted() ?: lock_dir_recover(l->cluster_dir, l->state_dir, &l->in_use);
+        int r = 0;
 
-        l->n_recovered = guard_check_mounted(); /* if it is not mounted, the notes stay for the next daemon */
-        if (l->n_recovered >= 0)
-                l->n_recovered = lock_dir_recover(l->cluster_dir, l->state_dir);
+        if (n_noted >= 0 && guard_covers(l->cluster_dir))
+                r = lock_dir_reclaim(l->cluster_dir, l->state_dir, &l->held);
+        l->n_recovered = r < 0 ? r : n_noted + r;
 }
 
 static void recovery_done(OffloadJob *job)
 {
         ClusterLocks *l = job->userdata;
 
-        if (l->n_recovered < 0)
-                log_error("can't release the locks that are noted in %s/locks: %s", l->state_dir,
-                          strerror(-l->n_recovered));
+        l->is_recovering = false;
+        if (l->n_recovered < 0) /* after a boot, quorum comes later */
+                locks_recover_soon(l);
         else if (l->n_recovered > 0)
-                log_warning("released %d cluster lock(s) that the last storaged held when it was killed",
-                            l->n_recovered);
+                log_warning("released %d cluster lock(s) that this node had left behind", l->n_recovered);
+}
+
+/* The thread works in order, so it takes no further lock before the recovery has ended. */
+static int recovery_begin(ClusterLocks *l)
+{
+        const LockQueue *q;
+        int r;
+
+        if (l->is_recovering || (l->membership && !membership_is_quorate(l->membership)))
+                return -EAGAIN;
+        strlist_deinit(&l->in_use);
+        strlist_deinit(&l->held);
+        TAILQ_FOREACH (q, &l->queues, entry) {
+                if (q->work == LOCK_WORK_TAKE)
+                        return -EAGAIN;
+                if (strlist_adds(&l->in_use, q->name) < 0 || (q->has_dir && strlist_adds(&l->held, q->name) < 0))
+                        return -ENOMEM;
+        }
+        r = offload_submit(l->offload, &l->recovery);
+        l->is_recovering = r >= 0;
+        return r;
+}
+
+static int on_recovery_due(sd_event_source *timer, uint64_t usec, void *locks)
+{
+        (void) timer, (void) usec;
+        if (recovery_begin(locks) < 0)
+                locks_recover_soon(locks);
+        return 0;
+}
+
+void locks_recover_soon(ClusterLocks *l)
+{
+        if (guard_covers(l->cluster_dir) && !l->is_stopping)
+                timer_arm(l->event, &l->recovery_timer, RECOVERY_PAUSE_USEC, on_recovery_due, l);
 }
 
 int cluster_locks_new(ClusterLocks **ret, const char *cluster_dir, const char *state_dir, const char *node,
@@ -69,7 +107,7 @@ int cluster_locks_new(ClusterLocks **ret, const char *cluster_dir, const char *s
                 return error_set(err, r, "can't set up the cluster locks: %s", strerror(-r));
         l->recovery = (OffloadJob) { .run = recovery_run, .done = recovery_done, .userdata = l };
         l->may_block = guard_covers(cluster_dir);
-        if (!l->may_block || offload_submit(l->offload, &l->recovery) < 0) {
+        if (!l->may_block || recovery_begin(l) < 0) {
                 recovery_run(&l->recovery);
                 if (l->n_recovered < 0)
                         return error_set(err, l->n_recovered, "can't read the notes of held locks in %s/locks: %s",
@@ -144,6 +182,7 @@ ClusterLocks *cluster_locks_free(ClusterLocks *l)
                 q->holder = lock_free(q->holder);
                 lock_queue_drop_at_end(q);
         }
+        l->recovery_timer = sd_event_source_disable_unref(l->recovery_timer);
         /* A thread that hangs in the kernel ends with the process. The next daemon finds its locks in the notes. */
         if (offload_end(l->offload, END_WAIT_USEC)) {
                 log_warning("the cluster file system does not answer: locks held there stay until they expire");
@@ -153,6 +192,8 @@ ClusterLocks *cluster_locks_free(ClusterLocks *l)
                 lock_queue_remove(q);
         (void) sd_event_source_disable_unref(l->tell_failed);
         (void) sd_event_unref(l->event);
+        strlist_deinit(&l->in_use);
+        strlist_deinit(&l->held);
         free(l->cluster_dir);
         free(l->state_dir);
         free(l->node);

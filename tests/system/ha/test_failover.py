@@ -207,6 +207,39 @@ class Faults(Case):
 class ShortOutage(Case):
     fence_delay_s = watchdog_s = 60
 
+    def test_a_node_releases_the_locks_that_it_has_left_behind_and_no_others(self):
+        def take(n, *names):
+            for name in names:
+                Path(n.pve, "priv/lock", name).mkdir()
+
+        def wait_locks(*names):
+            self.wait(lambda: set(os.listdir(self.n1.pve + "/priv/lock")) == set(names), f"only {names} are left", 60)
+        wait_locks()
+        take(self.n2, "storaged-luns")
+        take(self.n3, "storaged-ha", "storage-shared")
+        self.n3.lose_power()
+        self.n3.boot()
+        self.wait(self.n3.is_writable, "n3 is back")
+        take(self.n3, "script")
+        self.n3.start()
+        wait_locks("storaged-luns", "script")
+
+        # Without a reboot the script may still run. And this storaged starts before it can write.
+        take(self.n3, "storaged-vgs")
+        self.n3.d.kill()
+        self.n3.stop_fs()
+        self.n3.stop_network()
+        self.wait(lambda: self.n1.online() == ["n1", "n2"], "n3 is cut off")
+        self.n3.start_fs()
+        self.n3.start()
+        self.n3.start_network()
+        wait_locks("storaged-luns", "script")
+
+        self.n3.d.stop()
+        self.n3.start(env={"STORAGED_FAULTS": "lock.before-release=error:13"})  # as without quorum
+        self.n3.d.alloc("shared", 100)
+        wait_locks("storaged-luns", "script")
+
     def test_a_node_that_was_cut_off_leaves_the_manager_in_office(self):
         self.add_guests(web=self.n3)
         self.n1.d.stop()

@@ -661,7 +661,7 @@ static void on_pmxcfs_only_a_lock_within_its_life_is_given_back(void **state)
                 lock_dir_deinit(&d);
                 age_dir(f->dir, cases[i].lock_age);
                 age_dir(note, cases[i].noted_age);
-                assert_int_equal(lock_dir_recover(f->cluster, f->state_a), !cases[i].stays);
+                assert_int_equal(lock_dir_recover(f->cluster, f->state_a, &(StrList) { 0 }), !cases[i].stays);
                 assert_int_equal(rmdir(f->dir) == 0, cases[i].stays);
         }
 }
@@ -678,7 +678,7 @@ static void on_pmxcfs_a_renewal_is_noted(void **state)
         assert_int_equal(lock_dir_renew(&d), 0);
         lock_dir_deinit(&d);
         time_lags = true;
-        assert_int_equal(lock_dir_recover(f->cluster, f->state_a), 1);
+        assert_int_equal(lock_dir_recover(f->cluster, f->state_a, &(StrList) { 0 }), 1);
 }
 
 /* clusterfs dates a lock by the precise clock. A lock that seems younger than its note counts as another node's. */
