@@ -17,6 +17,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/vfs.h>
 #include <time.h>
 
@@ -24,9 +25,14 @@
 
 #define STACK_BYTES (256u << 10)
 
+typedef struct Waiter {
+        TAILQ_ENTRY(Waiter) entry;
+} Waiter;
+
 typedef struct Lane {
         pthread_mutex_t mutex;
         pthread_cond_t work, done;
+        TAILQ_HEAD(, Waiter) waiters;
         GuardJob *job; /* the thread's current job; NULL: idle */
         bool is_taken; /* by the thread */
         uint64_t begun_usec;
@@ -112,6 +118,7 @@ int guard_set(const char *dir)
         (void) pthread_condattr_init(&attr);
         (void) pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
         for (size_t i = 0; i < N_GUARD_LANES; i++) {
+                TAILQ_INIT(&guard.lanes[i].waiters);
                 (void) pthread_mutex_init(&guard.lanes[i].mutex, NULL);
                 (void) pthread_cond_init(&guard.lanes[i].work, NULL);
                 (void) pthread_cond_init(&guard.lanes[i].done, &attr);
@@ -175,6 +182,23 @@ static bool lane_wait(Lane *l, uint64_t until_usec)
         return pthread_cond_timedwait(&l->done, &l->mutex, &ts) != ETIMEDOUT;
 }
 
+/* In order, or a thread that reads file after file would take the lane again before any other caller wakes up. */
+static int lane_wait_turn(Lane *l, uint64_t bound_usec)
+{
+        Waiter self;
+        int r = 0;
+
+        TAILQ_INSERT_TAIL(&l->waiters, &self, entry);
+        while (r >= 0 && (l->job || TAILQ_FIRST(&l->waiters) != &self)) {
+                if (l->job && now_usec() >= l->begun_usec + bound_usec)
+                        r = -ETIMEDOUT;
+                else
+                        (void) lane_wait(l, (l->job ? l->begun_usec : now_usec()) + bound_usec);
+        }
+        TAILQ_REMOVE(&l->waiters, &self, entry);
+        return r;
+}
+
 int guard_run(enum guard_lane lane, GuardJob *job, uint64_t bound_usec)
 {
         Lane *l = &guard.lanes[lane];
@@ -183,9 +207,8 @@ int guard_run(enum guard_lane lane, GuardJob *job, uint64_t bound_usec)
         (void) pthread_mutex_lock(&l->mutex);
         if (!l->has_thread)
                 r = lane_start(l);
-        while (r >= 0 && l->job)
-                if (!lane_wait(l, l->begun_usec + bound_usec) && l->job)
-                        r = -ETIMEDOUT;
+        if (r >= 0)
+                r = lane_wait_turn(l, bound_usec);
         if (r >= 0) {
                 job->is_done = false;
                 l->job = job;

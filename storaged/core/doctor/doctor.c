@@ -10,6 +10,7 @@
 #include <stdarg.h>
 
 #include "base/clock.h"
+#include "base/macro.h"
 #include "wire/json-rows.h"
 
 struct DoctorQuestion {
@@ -121,9 +122,62 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
         fn(userdata, NULL, &err);
 }
 
+/* --- many callers share a run. It begins after they have asked, so that it shows what they have just repaired. */
+
+#define RUNS_MAX 2 /* so that one slow run delays nobody */
+
+typedef struct Caller {
+        struct Caller *next;
+        Core *core;
+        reply_fn fn;
+        void *userdata;
+} Caller;
+
+static Caller *waiting;
+static unsigned n_runs;
+
+static void run_for_waiting(void);
+
+/* Each caller gets a copy, which it may change. */
+static void on_examined(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        n_runs--;
+        for (Caller *next = userdata; next;) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO(freep) Caller *caller = next;
+                AUTO_JSON *rows = NULL;
+
+                next = caller->next;
+                if (!err && json_object_deep_copy(reply->data, &rows, NULL) < 0)
+                        (void) error_oom(&why);
+                caller->fn(caller->userdata, rows ? &(Reply) { .data = rows } : NULL, why.code ? &why : err);
+        }
+        run_for_waiting();
+}
+
+static void run_for_waiting(void)
+{
+        Caller *callers = n_runs < RUNS_MAX ? TAKE(waiting) : NULL;
+
+        if (!callers)
+                return;
+        n_runs++;
+        doctor_begin(callers->core, doctor_examine, on_examined, callers);
+}
+
 void doctor_run(Core *c, reply_fn fn, void *userdata)
 {
-        doctor_begin(c, doctor_examine, fn, userdata);
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Caller *caller = malloc(sizeof(*caller));
+
+        if (!caller) {
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *caller = (Caller) { waiting, c, fn, userdata };
+        waiting = caller;
+        run_for_waiting();
 }
 
 json_object *doctor_clock_to_json(void)

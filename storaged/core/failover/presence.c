@@ -261,4 +261,5 @@ const Duty ha_presence_duty = {
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = BEAT_USEC,
         .failure = "HA: can't give a sign of life",
+        .is_vital = true,
 };

@@ -529,7 +529,7 @@ const Duty fencing_duty = {
 };
 static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };
 static const Duty losses_duty = { FENCING_DUTY("losses", fence_lost) };
-static const Duty probe_duty = { FENCING_DUTY("probe", keep_in_step) };
+static const Duty probe_duty = { FENCING_DUTY("probe", keep_in_step), .is_vital = true };
 static const Duty restore_duty = { FENCING_DUTY("restore", restore_dropped) };
 static const Duty dlm_duty = { FENCING_DUTY("dlm", serve_dlm) };
 static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };

@@ -3,6 +3,8 @@
  * One thread for what the daemon itself reads and writes in the cluster directory: leases, tickets, secrets,
  * certificates, storage.cfg. Each call there has a timeout (base/guard.h), so a hung file system fails the work within
  * seconds and never blocks the event loop. Whoever began the work waits, and nobody else uses its data meanwhile.
+ *
+ * One piece of work may read thousands of files, so the signs of life have a second thread.
  */
 #include "core/job/aside.h"
 
@@ -14,7 +16,7 @@
 TAILQ_HEAD(AsideList, Aside);
 
 struct Asides {
-        Offload *offload;
+        Offload *offload, *vital;
         struct AsideList begun; /* whose `done` was not called yet */
 };
 
@@ -40,7 +42,8 @@ static Asides *asides_get(Core *c)
         if (a)
                 return a;
         a = calloc(1, sizeof(*a));
-        if (!a || offload_new(&a->offload, c->event) < 0) {
+        if (!a || offload_new(&a->offload, c->event) < 0 || offload_new(&a->vital, c->event) < 0) {
+                (void) offload_end(a ? a->offload : NULL, 0);
                 free(a);
                 return NULL;
         }
@@ -55,7 +58,7 @@ void aside_begin(Core *c, Aside *work)
 
         work->core = c;
         work->job = (OffloadJob) { .run = work_run, .done = work_done, .userdata = work };
-        if (a && offload_submit(a->offload, &work->job) >= 0) {
+        if (a && offload_submit(work->is_vital ? a->vital : a->offload, &work->job) >= 0) {
                 TAILQ_INSERT_TAIL(&a->begun, work, entry);
                 return;
         }
@@ -67,10 +70,12 @@ bool aside_end(Core *c)
 {
         Asides *a = c->asides;
         Aside *work;
+        bool is_hanging;
 
         if (!a)
                 return true;
-        if (offload_end(a->offload, END_WAIT_USEC))
+        is_hanging = offload_end(a->offload, END_WAIT_USEC);
+        if (offload_end(a->vital, is_hanging ? 0 : END_WAIT_USEC) || is_hanging)
                 return false;
         while ((work = TAILQ_FIRST(&a->begun)))
                 work_done(&work->job);

@@ -17,6 +17,7 @@ typedef struct Aside {
         void (*run)(struct Aside *work);
         void (*done)(struct Aside *work); /* in the event loop; may free the work */
         void *userdata;
+        bool is_vital; /* it waits only for other vital work */
 } Aside;
 
 /* The caller sets run, done and userdata. `done` may be called before this returns; until then `work` must not move. */

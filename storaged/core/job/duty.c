@@ -147,7 +147,7 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
                 charge(s);
         if (!s->is_refused)
                 s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
-        if (s->is_refused) /* its event won't come again, and the watchdog can't wait for a long pause */
+        if (s->is_refused) /* its event won't come again */
                 run_after(s, REFUSED_USEC);
         else if (s->is_wanted)
                 run_after(s, 0);
@@ -164,13 +164,14 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
 
 static void begin(DutyState *s)
 {
+        const JobSpec spec = { s->duty->name, state_get_id(s), .is_vital = s->duty->is_vital, .run = run, .data = s };
+
         s->is_wanted = s->is_running;
         if (s->is_running)
                 return;
         s->is_running = s->is_refused = true;
         s->begun_usec = now_usec();
-        job_begin(s->core, &(JobSpec) { .name = s->duty->name, .id = state_get_id(s), .run = run, .data = s }, on_ended,
-                  s);
+        job_begin(s->core, &spec, on_ended, s);
 }
 
 static int on_due(sd_event_source *timer, uint64_t usec, void *userdata)

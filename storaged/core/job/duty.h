@@ -69,6 +69,7 @@ typedef struct Duty {
          * so that the work which causes them gets done. That delays a run by a second at most.
          */
         bool is_paced;
+        bool is_vital; /* as in JobSpec */
 } Duty;
 
 /* Runs the duty after `usec`, unless it is due earlier. */

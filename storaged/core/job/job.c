@@ -50,6 +50,11 @@ static const Job *job_whole(const Job *j)
         return j;
 }
 
+bool job_is_vital(const Job *j)
+{
+        return job_whole(j)->spec.is_vital;
+}
+
 /* Why a job has to end, the more urgent the higher. */
 enum cancel { CANCEL_NO, CANCEL_TASK, CANCEL_STORAGED };
 
@@ -353,7 +358,7 @@ static int check_limits(const Core *c, const JobSpec *spec, struct storaged_erro
 {
         if (c->is_stopping)
                 return error_set(err, -ECANCELED, "%s %s: storaged is stopping", spec->name, spec->id);
-        if (c->n_jobs >= JOBS_MAX)
+        if (c->n_jobs >= JOBS_MAX && !spec->is_vital)
                 return error_set(err, -EAGAIN, "%s %s: node '%s' has reached its limit of %u jobs: try again later",
                                  spec->name, spec->id, c->node, c->n_jobs);
         return 0;

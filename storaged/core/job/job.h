@@ -26,7 +26,7 @@
  *   the cluster directory                job_aside(), or aside_begin() outside a job: one thread, in order
  *   a program, a name lookup             job_run(), job_thread() (job/thread.h): a thread of its own, with a time limit
  *   local files that must keep an order  an Offload (base/offload.h) of the room's own
- * Only job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
+ * job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
  *
  * Work that nobody has requested, and that starts on an event or a timer, is a duty (job/duty.h).
  */
@@ -43,6 +43,7 @@ typedef struct JobSpec {
         const char *storage, *volname; /* the object of its task, if that is a storage or a volume; or NULL */
         bool has_task;                 /* it replies with a UPID at once; without a task, with its result at the end */
         bool is_sync;                  /* with a task, too, it replies with its result at the end */
+        bool is_vital;                 /* the node counts as dead if it is late: see job_is_vital() */
         const char *user;              /* who owns the task; NULL: root@pam */
         const char *lock;              /* a string literal: the cluster lock that `run` is called under; NULL: none */
         uint64_t lock_wait_usec;
@@ -65,6 +66,8 @@ const char *job_get_name(const Job *j);  /* "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
 struct Task *job_get_task(const Job *j); /* likewise */
 const ClusterLock *job_get_lock(const Job *j);
+/* Such a job is exempt from JOBS_MAX, and its job_aside() has a thread apart. It may access only a few small files. */
+bool job_is_vital(const Job *j);
 /* For a long answer, instead of a tree in *ret: the job writes JSON text into this. Not for tasks. */
 struct StrBuf *job_get_text(Job *j);
 /* A line in the log of its task, if it has one; the task's progress. */

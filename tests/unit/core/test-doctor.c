@@ -321,6 +321,23 @@ static void many_storages_stay_below_the_job_limit(void **state)
         assert_in_range(2 * n_proofs_peak, 4, JOBS_MAX / 4); /* each proof takes two jobs */
 }
 
+static void count_answer(void *count, const Reply *reply, const struct storaged_error *err)
+{
+        *(unsigned *) count += !err && json_object_array_length(reply->data) > 0;
+}
+
+static void many_callers_share_a_run(void **state)
+{
+        unsigned n_answers = 0;
+
+        (void) state;
+        for (int i = 0; i < 16; i++)
+                doctor_run(&play->core, count_answer, &n_answers);
+        assert_int_equal(play->core.n_jobs, 2);
+        play_run(examine_node);
+        assert_int_equal(n_answers, 16);
+}
+
 static void query_locks(Core *c)
 {
         locks_query(c, play_on_end, NULL);
@@ -371,6 +388,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(nodes_that_differ, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(node_that_does_not_answer, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(many_storages_stay_below_the_job_limit, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(many_callers_share_a_run, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(locks_of_all_nodes, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(storaged_ends_at_each_wait, setup, play_teardown),
         };

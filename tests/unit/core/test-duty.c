@@ -6,9 +6,13 @@
 #include <stdint.h>
 #include <cmocka.h>
 #include <errno.h>
+#include <poll.h>
+#include <sys/eventfd.h>
 
+#include "base/guard.h"
 #include "base/timer.h"
 #include "base/macro.h"
+#include "core/job/aside.h"
 #include "core/job/duty.h"
 #include "tests/unit/core/play.h"
 
@@ -324,6 +328,55 @@ static void a_job_that_is_refused_is_retried(void **state)
         }
 }
 
+static void a_vital_duty_runs_at_the_limit_of_jobs(void **state)
+{
+        static const Duty vital = { .name = "probe", .run = run, .is_vital = true };
+
+        (void) state;
+        play->core.n_jobs = JOBS_MAX;
+        duty_want(&play->core, &vital, 0);
+        let_time_pass();
+        play->core.n_jobs = 0;
+        assert_int_equal(seen.n_runs, 1);
+}
+
+static int scan(Core *c, void *fd, struct storaged_error *err)
+{
+        (void) c, (void) err;
+        return poll(&(struct pollfd) { *(int *) fd, POLLIN }, 1, 30000) == 1 ? 0 : -ETIMEDOUT;
+}
+
+static int end_scan(Core *c, void *fd, struct storaged_error *err)
+{
+        (void) c, (void) err;
+        return eventfd_write(*(int *) fd, 1);
+}
+
+static int run_aside(Job *j, void *fd, struct storaged_error *err)
+{
+        int r = job_aside(j, job_is_vital(j) ? end_scan : scan, fd, err);
+
+        seen.n_runs += r == 0;
+        return 0;
+}
+
+static void a_vital_duty_does_not_wait_for_a_scan(void **state)
+{
+        static const Duty slow = { "doctor", .run = run_aside },
+                          vital = { "probe", .run = run_aside, .is_vital = true };
+        AUTO(closep) int fd = eventfd(0, EFD_CLOEXEC);
+
+        (void) state;
+        assert_int_equal(guard_set(play->core.paths.cluster), 0);
+        assert_int_equal(duty_add(&play->core, &slow, "a", &fd), 0);
+        assert_int_equal(duty_add(&play->core, &vital, "b", &fd), 0);
+        while (play->core.n_jobs > 0)
+                assert_true(sd_event_run(play->core.event, UINT64_MAX) >= 0);
+        assert_true(aside_end(&play->core));
+        guard_end();
+        assert_int_equal(seen.n_runs, 2);
+}
+
 static void a_reason_is_logged_once_while_it_lasts(void **state)
 {
         static const struct {
@@ -410,6 +463,8 @@ int main(void)
                 TEST(a_delay_and_a_period),
                 TEST(pauses_double_until_a_run_succeeds),
                 TEST(a_job_that_is_refused_is_retried),
+                TEST(a_vital_duty_runs_at_the_limit_of_jobs),
+                TEST(a_vital_duty_does_not_wait_for_a_scan),
                 TEST(a_reason_is_logged_once_while_it_lasts),
                 TEST(each_object_is_repeated_until_it_is_done),
                 TEST(nothing_runs_once_storaged_ends),
