@@ -12,7 +12,9 @@
 #include "base/guard.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -20,6 +22,8 @@
 #include <sys/queue.h>
 #include <sys/vfs.h>
 #include <time.h>
+
+#include <storaged/cleanup.h>
 
 #include "base/clock.h"
 
@@ -43,18 +47,43 @@ typedef struct Lane {
 static struct Guard {
         char *dir;
         size_t len;
+        int mounts_fd;
+        _Atomic uint64_t checked_version; /* of the mounts, when the file system was last found there */
         Lane lanes[N_GUARD_LANES];
 } guard;
 
+/* A number that changes when anything is mounted or unmounted. Without /proc, it changes each time. */
+static uint64_t get_mounts_version(void)
+{
+        static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* only one caller of poll() sees a change */
+        static uint64_t version = 1;
+        uint64_t found;
+
+        (void) pthread_mutex_lock(&mutex);
+        if (guard.mounts_fd < 0 || poll(&(struct pollfd) { guard.mounts_fd, POLLPRI }, 1, 0) != 0)
+                version++;
+        found = version;
+        (void) pthread_mutex_unlock(&mutex);
+        return found;
+}
+
+/* For statfs(), pmxcfs walks all its files, so a call for each file would make every scan quadratic. */
 int guard_check_mounted(void)
 {
         struct statfs st;
+        uint64_t version;
 
         if (!guard.dir)
                 return 0;
+        version = get_mounts_version();
+        if (version == guard.checked_version)
+                return 0;
         if (statfs(guard.dir, &st) < 0)
                 return -errno;
-        return (unsigned long) st.f_type == FUSE_SUPER_MAGIC ? 0 : -ENOTCONN;
+        if ((unsigned long) st.f_type != FUSE_SUPER_MAGIC)
+                return -ENOTCONN;
+        guard.checked_version = version;
+        return 0;
 }
 
 static void *lane_main(void *userdata)
@@ -124,6 +153,7 @@ int guard_set(const char *dir)
                 (void) pthread_cond_init(&guard.lanes[i].done, &attr);
         }
         (void) pthread_condattr_destroy(&attr);
+        guard.mounts_fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
         guard.len = strlen(copy);
         guard.dir = copy;
         return 0;
@@ -163,6 +193,7 @@ void guard_end(void)
                 (void) pthread_cond_destroy(&guard.lanes[i].work);
                 (void) pthread_cond_destroy(&guard.lanes[i].done);
         }
+        closep(&guard.mounts_fd);
         free(guard.dir);
         guard = (struct Guard) { 0 };
 }

@@ -85,6 +85,8 @@ static bool is_fuse(const char *path)
         struct statfs st;
         char *slash;
 
+        if (guard_covers(path))
+                return guard_check_mounted() >= 0;
         while (dir && statfs(dir, &st) < 0) {
                 slash = strrchr(dir, '/');
                 if (errno != ENOENT || !slash || slash == dir)

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -27,10 +28,21 @@ static char dir[SCRATCH_MAX];
 static atomic_bool is_hanging, is_away;
 static atomic_int n_to_hang; /* of the calls that come, so many hang */
 
-/* What the guard's threads ask before each job: here the file system hangs, or is gone. */
+static atomic_bool have_mounts_changed;
+static atomic_int n_statfs;
+
+int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout);
+int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout)
+{
+        (void) fds, (void) n, (void) timeout;
+        return atomic_exchange(&have_mounts_changed, false);
+}
+
+/* What the guard's threads ask after a change of the mounts: here the file system hangs, or is gone. */
 int __wrap_statfs(const char *path, struct statfs *st)
 {
         (void) path;
+        n_statfs++;
         if (is_hanging && n_to_hang-- > 0)
                 while (is_hanging)
                         (void) usleep(500);
@@ -54,7 +66,7 @@ static uint64_t ms_since(uint64_t begun)
 static void hang(int n)
 {
         n_to_hang = n;
-        is_hanging = true;
+        is_hanging = have_mounts_changed = true;
 }
 
 static void wait_idle(void)
@@ -159,7 +171,7 @@ static void a_bare_directory_is_not_the_cluster(void **state)
         FsSeen seen = { 1, 2, 3 };
 
         (void) state;
-        is_away = true;
+        is_away = have_mounts_changed = true;
         assert_int_equal(fs_look(path_of("a"), &seen), -ENOTCONN);
         assert_int_equal(seen.bytes, 2);
         assert_int_equal(fs_read_file(path_of("a"), 10, &text, NULL), -ENOTCONN);
@@ -167,6 +179,18 @@ static void a_bare_directory_is_not_the_cluster(void **state)
         assert_int_equal(fs_exists(path_of("a")), -ENOTCONN);
         is_away = false;
         assert_int_equal(fs_exists(path_of("a")), 0);
+}
+
+static void the_mount_is_checked_once_for_each_change(void **state)
+{
+        (void) state;
+        n_statfs = 0;
+        for (int i = 0; i < 100; i++) {
+                have_mounts_changed = i % 50 == 0;
+                assert_int_equal(fs_exists(path_of("a")), 0);
+                assert_int_equal(fs_unlink(path_of("a")), 0);
+        }
+        assert_int_equal(n_statfs, 2);
 }
 
 static void take_a_moment(GuardJob *job)
@@ -229,6 +253,7 @@ int main(void)
                 cmocka_unit_test(reads_continue_while_a_write_hangs),
                 cmocka_unit_test(a_waiting_caller_does_not_sleep_until_its_timeout),
                 cmocka_unit_test(a_call_that_has_just_begun_is_not_silence),
+                cmocka_unit_test(the_mount_is_checked_once_for_each_change),
                 cmocka_unit_test(a_bare_directory_is_not_the_cluster),
         };
 
