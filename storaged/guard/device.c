@@ -9,6 +9,8 @@
 #include <storaged/cleanup.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/watchdog-timeout.h"
+
 int device_find(void)
 {
         return sd_listen_fds(true) == 1 ? SD_LISTEN_FDS_START : -EBADF;
@@ -16,8 +18,6 @@ int device_find(void)
 
 int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, struct storaged_error *err)
 {
-        int timeout = (int) *timeout_s;
-
         if (*fd < 0) {
                 *fd = *passed >= 0 ? TAKE_FD(*passed) : open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
                 if (*fd < 0)
@@ -25,10 +25,7 @@ int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, stru
                                          "can't open the watchdog %s: %m; name an unused one in cluster.cfg", path);
                 (void) sd_pid_notify_with_fds(0, false, "FDSTORE=1\nFDNAME=watchdog\nFDPOLL=0", fd, 1);
         }
-        if (ioctl(*fd, WDIOC_SETTIMEOUT, &timeout) < 0)
-                return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, *timeout_s);
-        *timeout_s = (unsigned) timeout;
-        return 0;
+        return watchdog_timeout_set(*fd, path, timeout_s, err);
 }
 
 /* Unlike WDIOC_KEEPALIVE, a write also revokes a 'V' of the previous owner. */

@@ -1,22 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* For LD_PRELOAD: a plain file serves as a watchdog device, and grows by one byte whenever it is fed. */
+/*
+ * For LD_PRELOAD: a plain file serves as a watchdog device, and grows by one byte whenever it is fed. While the file is
+ * executable, the device has a pretimeout; with the sticky bit, that can't be turned off.
+ */
 #include <linux/watchdog.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 int ioctl(int fd, unsigned long request, ...)
 {
         va_list ap;
-        long argument;
+        struct stat st;
+        int *argument;
 
         if (request == WDIOC_SETTIMEOUT) /* after each open: a watchdog that is armed again must grow, too */
                 return lseek(fd, 0, SEEK_END) < 0 ? -1 : 0;
         if (request == WDIOC_KEEPALIVE)
                 return (int) write(fd, "k", 1) - 1;
         va_start(ap, request);
-        argument = va_arg(ap, long);
+        argument = va_arg(ap, int *);
         va_end(ap);
+        if (request == WDIOC_GETPRETIMEOUT && fstat(fd, &st) == 0) {
+                *argument = st.st_mode & S_IXUSR ? 9 : 0;
+                return 0;
+        }
+        if (request == WDIOC_SETPRETIMEOUT && fstat(fd, &st) == 0 && !(st.st_mode & S_ISVTX))
+                return fchmod(fd, *argument > 0 ? 0700 : 0600);
         return (int) syscall(SYS_ioctl, fd, request, argument);
 }

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/watchdog-timeout.h"
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
 
@@ -52,7 +53,7 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
 {
         AUTO(watchdog_freep) Watchdog *w = malloc(sizeof(*w));
         AUTO(freep) char *path = NULL;
-        int r, timeout = (int) timeout_s;
+        int r;
         uint64_t now = now_usec();
 
         if (w)
@@ -65,18 +66,19 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         if (w->fd < 0)
                 return error_set(err, -errno, "can't open the watchdog %s: %m; name an unused one in cluster.cfg",
                                  path);
-        if (ioctl(w->fd, WDIOC_SETTIMEOUT, &timeout) < 0)
-                return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, timeout_s);
-        if (timeout > (int) c->gone_after_s) /* a driver may round it up */
+        r = watchdog_timeout_set(w->fd, path, &timeout_s, err);
+        if (r < 0)
+                return r;
+        if (timeout_s > c->gone_after_s) /* a driver may round it up */
                 return error_set(err, -ERANGE,
-                                 "the watchdog %s takes %d s, more than --gone-after: lower watchdog-timeout", path,
-                                 timeout);
+                                 "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", path,
+                                 timeout_s);
         r = sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, FEED_USEC, 0, on_timer, w);
         if (r >= 0)
                 r = sd_event_source_set_enabled(w->timer, SD_EVENT_ON);
         if (r < 0)
                 return error_set(err, r, "can't create a timer for the watchdog: %s", strerror(-r));
-        log_info("the watchdog %s is armed with %d s", path, timeout);
+        log_info("the watchdog %s is armed with %u s", path, timeout_s);
         membership_request_pulse(c->members, true);
         *ret = TAKE(w);
         return 0;

@@ -88,6 +88,14 @@ class Guard(ClusterTest):
     def last_pulse(self):
         return struct.unpack("=Q", (self.dir / "pulse").read_bytes())[0]
 
+    def test_a_watchdog_is_armed_only_without_its_pretimeout(self):
+        self.device.chmod(0o1700)  # see tests/lib/watchdog.c
+        wait_until(lambda: self.call("arm", device="/dev/watchdog", timeout=W) == errno.EOPNOTSUPP, "one that keeps it is refused", 60)
+        self.assertEqual(self.device.read_bytes(), b"V")
+        self.device.chmod(0o700)
+        self.join()
+        self.assertEqual(self.device.stat().st_mode & 0o777, 0o600)
+
     def test_hung_corosync_pauses_and_only_a_fresh_join_thaws(self):
         self.assertEqual(self.call("admit", asked=now()), errno.EPERM)
         self.join()

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Some drivers panic before the timeout: hpwdt by default 9 s before it. A healthy node may leave its watchdog unfed
+ * for nearly the whole timeout, as when another node fails.
+ */
+#include "base/watchdog-timeout.h"
+
+#include <errno.h>
+#include <linux/watchdog.h>
+#include <sys/ioctl.h>
+
+static int get_pretimeout(int fd)
+{
+        int seconds = 0;
+
+        return ioctl(fd, WDIOC_GETPRETIMEOUT, &seconds) < 0 ? 0 : seconds;
+}
+
+int watchdog_timeout_set(int fd, const char *path, unsigned *timeout_s, struct storaged_error *err)
+{
+        int timeout = (int) *timeout_s, none = 0;
+
+        if (get_pretimeout(fd) > 0 && (ioctl(fd, WDIOC_SETPRETIMEOUT, &none) < 0 || get_pretimeout(fd) > 0))
+                return error_set(err, -EOPNOTSUPP,
+                                 "can't turn off the pretimeout of %d s of the watchdog %s: load its driver without "
+                                 "one, or name another watchdog in cluster.cfg",
+                                 get_pretimeout(fd), path);
+        if (ioctl(fd, WDIOC_SETTIMEOUT, &timeout) < 0)
+                return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, *timeout_s);
+        *timeout_s = (unsigned) timeout;
+        return 0;
+}

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The timeout of a watchdog device, for storaged and storaged-guard. */
+#include <storaged/error.h>
+
+/* Sets it, and makes sure that nothing happens earlier. *timeout_s becomes the driver's. `path` is for errors. */
+int watchdog_timeout_set(int fd, const char *path, unsigned *timeout_s, struct storaged_error *err);
