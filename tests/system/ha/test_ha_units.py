@@ -57,6 +57,7 @@ class SystemdNode(HaNode):
         for name in ("storaged-ha-shutdown.service", "storaged-ha-leave.service"):
             text = Path(REPO, "dist", name).read_text().replace("@libdir@", str(self.bin))
             (self.files / name).write_text(text + f"Environment=PATH={self.bin}:/usr/bin:/bin\n")
+        (self.files / "virt-guest-shutdown.target").write_text("[Unit]\nDescription=As in libvirt\n")
         (self.files / "libvirt-guests.service").write_text(
             "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
             f"ExecStop=sh -c '{self.bin}/systemctl is-active web > {self.root}/seen-by-libvirt-guests; true'\n")
@@ -198,7 +199,14 @@ class Units(HaCase):
 
     def test_shutdown_policies(self):
         self.add_guests(web=self.n1)
+        # Ordered like the scope of a libvirt guest. Here libvirt-guests does not start that target, as if it were disabled.
+        seen = Path(self.n1.root, "seen-by-scope")
+        (self.n1.files / "scope.service").write_text(
+            "[Unit]\nBefore=virt-guest-shutdown.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+            f"ExecStop=sh -c '{self.n1.bin}/systemctl is-active storaged-ha-shutdown > {seen}; true'\n")
+        self.n1.systemctl("start", "scope")
         self.shut_down(self.n1)  # conditional, and no reboot
+        self.assertEqual(seen.read_text(), "inactive\n")
         heir = self.wait_runs("web", self.n2, self.n3)
         self.n1.power_on()
 
