@@ -138,6 +138,14 @@ static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
         return r ?: job_ha_store_lock(j, s, err);
 }
 
+static bool has_definition(Job *j, const char *id)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *xml = NULL;
+
+        return job_ha_definition_read(j, id, &xml, &ignored) >= 0 && xml;
+}
+
 int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
 {
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
@@ -154,13 +162,17 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
                 r = 0;
         }
         r = r ?: apply(&s, edit, &t, err);
+        if (r == -ENOENT && is_removal && s.lock && has_definition(j, edit->id)) { /* its section was deleted by hand */
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                return job_ha_store_forget(j, &s, edit->id, err);
+        }
         if (r >= 0 && is_resource && edit->kind == HA_EDIT_SET)
                 r = check_set(&s, edit, err);
         if (r >= 0 && is_new)
                 r = job_ha_store_forget(j, &s, edit->id, err);
         r = r ?: write_texts(j, &s, &t, err);
         if (r >= 0 && is_removal) {
-                struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and goes later */
+                struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and does no harm */
 
                 (void) job_ha_store_forget(j, &s, edit->id, &ignored);
         }

@@ -32,7 +32,7 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
             !ha_cluster_is_unchanged(&read->cluster, &current))
                 return r;
         (void) fault_point("ha.manager.locked");
-        return job_ha_view_write(j, &now, d, err) ?: job_ha_store_forget_orphans(j, &now.store, err) ?: 1;
+        return job_ha_view_write(j, &now, d, err) ?: job_ha_store_settle_orphans(j, &now.store, err) ?: 1;
 }
 
 static int manage(Job *j, void *data, struct storaged_error *err)

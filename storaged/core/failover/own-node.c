@@ -169,6 +169,10 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
 
+        if (s->orphans.n > 0) { /* their records still promise that they are guarded */
+                duty_want(job_get_core(j), &ha_use_duty, 0);
+                return r;
+        }
         VEC_EACH (g, &guard.guests) {
                 int i = ha_policy_find_resource(&s->policy, g->id);
 

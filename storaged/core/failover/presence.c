@@ -185,14 +185,6 @@ static int open_presence(Core *c)
         return -ENOMEM;
 }
 
-/* No manager is left to do this. If a resource is added again, its old record would name a wrong owner. */
-static int forget_last_resources(Job *j, struct storaged_error *err)
-{
-        AUTO(ha_store_deinit) HaStore s = { 0 };
-
-        return job_ha_store_lock(j, &s, err) ?: job_ha_store_forget_orphans(j, &s, err);
-}
-
 /* They would stop every failover until they expire. A node that never had a sign of life runs an older release. */
 static int break_locks_of_silent(Job *j, struct storaged_error *err)
 {
@@ -218,9 +210,8 @@ static int beat(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
-                r = c->ha ? forget_last_resources(j, err) : 0;
-                if (r < 0 || !c->ha)
-                        return r;
+                if (!c->ha)
+                        return 0;
                 ha_presence_close(c);
                 membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
                 duty_want(c, &ha_manager_duty, 0); /* it ends its tasks */

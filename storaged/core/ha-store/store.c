@@ -86,7 +86,9 @@ void ha_store_deinit(HaStore *s)
         ha_policy_deinit(&s->policy);
         ha_config_deinit(&s->config);
         strlist_deinit(&s->names);
-        strlist_deinit(&s->orphans);
+        VEC_EACH (o, &s->orphans)
+                free(o->name);
+        VEC_DEINIT(&s->orphans);
         *s = (HaStore) { 0 };
 }
 
@@ -96,6 +98,7 @@ typedef struct Loading {
         HaStore *store;
         const char *only; /* the one resource that is wanted; or NULL */
         bool is_off;
+        const StrList *offline; /* members */
 } Loading;
 
 /* Without a record, the struct stays zeroed. */
@@ -130,10 +133,9 @@ static int find_node(const HaStore *s, const char *name)
         return name ? ha_policy_find_node(&s->policy, name) : HA_NONE;
 }
 
-static int load_record(const Paths *p, HaStore *s, int resource, const char *name, struct storaged_error *err)
+static int load_record(const Paths *p, const HaStore *s, const char *name, HaRecord *record, struct storaged_error *err)
 {
         StoredRecord stored = { 0 };
-        HaRecord *record = &s->records[resource];
         int r = load_struct(p, RECORD_HA_GUEST, name, record_fields, &stored, err);
 
         if (r >= 0 && stored.r.state != HA_STATE_NEW) {
@@ -154,22 +156,41 @@ static int compare_names(const void *a, const void *b)
         return strcmp(*(char *const *) a, *(char *const *) b);
 }
 
-static int find_orphans(const Paths *p, HaStore *s, StrList *used, struct storaged_error *err)
+static int add_orphan(const Paths *p, const Loading *l, const char *name, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        HaStore *s = l->store;
+        HaOrphan o = { .record = HA_RECORD_INIT };
+        HaOrphanFacts f = { .is_domain = str_skip(name, ha_type_names[HA_TYPE_VM]),
+                            .has_mistakes = s->config.ignored[HA_FILE_RESOURCES].n > 0 };
+
+        if (load_record(p, s, name, &o.record, &why) < 0 && why.code != -EBADMSG)
+                return error_set(err, why.code, "%s", why.text);
+        f.is_owner_lost = o.record.owner != HA_NONE && strlist_has(l->offline, s->names.items[o.record.owner]);
+        o.fate = ha_judge_orphan(&o.record, &f);
+        if (o.fate != HA_ORPHAN_KEEP &&
+            (VEC_PUSH(&s->orphans, o) < 0 || str_set(&s->orphans.items[s->orphans.n - 1].name, name) < 0))
+                return error_oom(err);
+        return 0;
+}
+
+static int find_orphans(const Paths *p, const Loading *l, StrList *used, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
         int r = record_list_names(p, RECORD_HA_GUEST, &all, err);
 
         strlist_sort(used);
         for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if ((used->n == 0 || !bsearch(&all.items[i], used->items, used->n, sizeof(char *), compare_names)) &&
-                    strlist_adds(&s->orphans, all.items[i]) < 0)
-                        return error_oom(err);
+                if (used->n == 0 || !bsearch(&all.items[i], used->items, used->n, sizeof(char *), compare_names))
+                        r = add_orphan(p, l, all.items[i], err);
         return r;
 }
 
-static int load_records(const Paths *p, HaStore *s, const char *only, struct storaged_error *err)
+static int load_records(const Paths *p, const Loading *l, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList used = STRLIST_INIT;
+        HaStore *s = l->store;
+        const char *only = l->only;
         int wanted = only ? ha_store_find(s, only) : HA_NONE;
 
         for (int i = 0; i < s->policy.n_resources; i++) {
@@ -181,10 +202,10 @@ static int load_records(const Paths *p, HaStore *s, const char *only, struct sto
                         continue;
                 if (record_name(s->policy.resources[i].section->id, &name) < 0 || strlist_adds(&used, name) < 0)
                         return error_oom(err);
-                if (load_record(p, s, i, name, &why) < 0 && (only || why.code != -EBADMSG))
+                if (load_record(p, s, name, &s->records[i], &why) < 0 && (only || why.code != -EBADMSG))
                         return error_set(err, why.code, "%s", why.text);
         }
-        return only ? 0 : find_orphans(p, s, &used, err);
+        return only ? 0 : find_orphans(p, l, &used, err);
 }
 
 int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,
@@ -241,11 +262,12 @@ static int load(Core *c, void *data, struct storaged_error *err)
         s->records = calloc((size_t) s->policy.n_resources + 1, sizeof(*s->records));
         if (!s->nodes || !s->can_fence || !s->records)
                 return error_oom(err);
-        return is_done ? 0 : load_nodes(&c->paths, s, err) ?: load_records(&c->paths, s, l->only, err);
+        return is_done ? 0 : load_nodes(&c->paths, s, err) ?: load_records(&c->paths, l, err);
 }
 
 static int load_store(Job *j, HaStore *s, const char *only, struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         const Core *c = job_get_core(j);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
@@ -254,10 +276,11 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
         if (c->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, "storaged is stopping");
         for (size_t i = 0; i < n; i++)
-                if (strlist_adds(&s->names, members[i].name) < 0)
+                if (strlist_adds(&s->names, members[i].name) < 0 ||
+                    (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0))
                         return error_oom(err);
         strlist_sort(&s->names);
-        r = job_aside(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema) }, err);
+        r = job_aside(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
         s->self = r < 0 ? HA_NONE : find_node(s, c->node);
         if (r >= 0 && s->self == HA_NONE && s->policy.n_resources > 0)
                 return error_set(err, -EAGAIN, "node '%s' is not among the members of the cluster", c->node);
@@ -308,11 +331,9 @@ static char *get_node(const HaStore *s, int node)
         return node == HA_NONE ? NULL : s->names.items[node];
 }
 
-int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRecord *record,
-                              struct storaged_error *err)
+static int write_record(Job *j, const HaStore *s, const char *name, const HaRecord *record, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList tried = STRLIST_INIT;
-        AUTO(freep) char *name = NULL;
         StoredRecord stored = { .r = *record,
                                 .owner = get_node(s, record->owner),
                                 .target = get_node(s, record->target),
@@ -322,10 +343,18 @@ int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRe
         HA_EACH_NODE (node, record->tried)
                 if (strlist_adds(&tried, s->names.items[node]) < 0)
                         return error_oom(err);
-        if (record_name(s->policy.resources[resource].section->id, &name) < 0)
-                return error_oom(err);
         stored.tried = tried;
         return write_struct(j, s, RECORD_HA_GUEST, name, record_fields, &stored, err);
+}
+
+int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRecord *record,
+                              struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (record_name(s->policy.resources[resource].section->id, &name) < 0)
+                return error_oom(err);
+        return write_record(j, s, name, record, err);
 }
 
 int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct storaged_error *err)
@@ -348,13 +377,23 @@ int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storage
         return record_name(id, &name) < 0 ? error_oom(err) : forget(j, s, name, err);
 }
 
-int job_ha_store_forget_orphans(Job *j, const HaStore *s, struct storaged_error *err)
+int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error *err)
 {
-        int r = 0;
+        VEC_EACH (o, &s->orphans) {
+                HaRecord released = HA_RECORD_INIT;
+                int r;
 
-        for (size_t i = 0; r >= 0 && i < s->orphans.n; i++)
-                r = forget(j, s, s->orphans.items[i], err);
-        return r;
+                released.number = o->record.number + 1;
+                released.order = o->record.order + 1;
+                released.owner = o->record.owner;
+                released.state = HA_STATE_IGNORED;
+                released.is_released = true;
+                r = o->fate == HA_ORPHAN_FORGET ? forget(j, s, o->name, err)
+                                                : write_record(j, s, o->name, &released, err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 /* --- questions */
@@ -424,6 +463,17 @@ static int load_resources(Core *c, void *data, struct storaged_error *err)
         return load_text(&c->paths, data, HA_FILE_RESOURCES, err);
 }
 
+/* Without resources there is no manager to do this. If one comes back, its old record would name a wrong owner. */
+static int settle_last_orphans(Job *j, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore seen = { 0 }, s = { 0 };
+        int r = job_ha_store_load(j, &seen, err);
+
+        if (r < 0 || seen.orphans.n == 0)
+                return r;
+        return job_ha_store_lock(j, &s, err) ?: job_ha_store_settle_orphans(j, &s, err);
+}
+
 static int read_use(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -431,11 +481,13 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
         int r = schema_is_beside_pve(c->schema) ? 0 : job_aside(j, load_resources, &s, err);
 
         (void) data;
-        if (r < 0 || c->is_ha_used == (s.config.files[HA_FILE_RESOURCES].n > 0))
+        if (r < 0)
                 return r;
-        c->is_ha_used = !c->is_ha_used;
-        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
-        return 0;
+        if (c->is_ha_used != (s.config.files[HA_FILE_RESOURCES].n > 0)) {
+                c->is_ha_used = !c->is_ha_used;
+                duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
+        }
+        return !c->is_ha_used && (s.texts[HA_FILE_RESOURCES] || c->ha_agent) ? settle_last_orphans(j, err) : 0;
 }
 
 const Duty ha_use_duty = {

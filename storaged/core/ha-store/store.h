@@ -6,7 +6,7 @@
  *
  * On Proxmox VE the files below ha/ belong to its own manager, so there the store is always empty.
  */
-#include "core/ha/cluster.h"
+#include "core/ha/agent.h"
 #include "core/job/duty.h"
 
 #define HA_LOCK "storaged-ha"
@@ -14,6 +14,12 @@
 
 /* For DUTY_FILES(): all that a store is read from. */
 #define HA_STORE_FILES "ha", "ha/*", "priv/storaged/ha/guests*", "priv/storaged/ha/nodes*", "priv/storaged/ha/mode.json"
+
+typedef struct HaOrphan {
+        char *name; /* of its files */
+        HaRecord record;
+        enum ha_orphan_fate fate;
+} HaOrphan;
 
 typedef struct HaStore {
         ClusterLock *lock; /* needed to write; or NULL */
@@ -23,10 +29,10 @@ typedef struct HaStore {
         HaConfig config;
         HaPolicy policy; /* it points into this struct, which must not move */
         enum ha_mode mode;
-        HaNodeRecord *nodes; /* one for each of policy.nodes */
-        StrList *can_fence;  /* likewise: the storages that can fence the node. A part of its record */
-        HaRecord *records;   /* one for each of policy.resources */
-        StrList orphans;     /* the file names of records whose resources were removed */
+        HaNodeRecord *nodes;   /* one for each of policy.nodes */
+        StrList *can_fence;    /* likewise: the storages that can fence the node. A part of its record */
+        HaRecord *records;     /* one for each of policy.resources */
+        VEC(HaOrphan) orphans; /* the records without a resource that have yet to be released or forgotten */
 } HaStore;
 
 extern const char *const ha_mode_names[HA_DISARMED_IGNORE + 1];
@@ -53,8 +59,8 @@ int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRe
 int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct storaged_error *err);
 /* Removes the record, profile and definition of a resource: after its removal, and before it is added. */
 int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err);
-/* The same for all orphans. */
-int job_ha_store_forget_orphans(Job *j, const HaStore *s, struct storaged_error *err);
+/* Releases or forgets the orphans. */
+int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error *err);
 
 /* One node's record, zeroed if it has none. Blocks. *ret_can_fence is the caller's, even after a failure. */
 int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,

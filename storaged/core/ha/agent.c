@@ -104,3 +104,13 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
                 return HA_STEP_WAIT;
         return next_as_owner(r, n, local->copy == HA_COPY_RUNNING);
 }
+
+enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
+{
+        if (!f->is_domain && !f->has_mistakes)
+                return HA_ORPHAN_FORGET;
+        if (r->state == HA_STATE_NEW || r->is_released)
+                return HA_ORPHAN_KEEP;
+        /* A lost node's guard still knows the guest, so the failover can continue once the file is corrected. */
+        return f->has_mistakes && f->is_owner_lost && r->target == HA_NONE ? HA_ORPHAN_KEEP : HA_ORPHAN_RELEASE;
+}

@@ -66,3 +66,19 @@ enum ha_entry {
 
 /* Whether the records let the guest run on node `self`. Unless it is released, ha_guard_consents() must, too. */
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry);
+
+/* --- a record whose resource is missing in resources.cfg, although no command has removed it */
+
+enum ha_orphan_fate {
+        HA_ORPHAN_KEEP,
+        HA_ORPHAN_RELEASE, /* as with the state `ignored`. Only then may its guard forget it */
+        HA_ORPHAN_FORGET,
+};
+
+typedef struct HaOrphanFacts {
+        bool is_domain;    /* so the cluster may have the only copy of its definition */
+        bool has_mistakes; /* the file has lines that are not understood */
+        bool is_owner_lost;
+} HaOrphanFacts;
+
+enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f);

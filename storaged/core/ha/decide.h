@@ -5,8 +5,8 @@
  *
  * The manager decides after every event, after its own writes, and at `wake_usec`. Then it takes the lock, and drops
  * the decision unless ha_cluster_is_unchanged(). It writes the records whose number has changed, those of the nodes
- * first, and may die between any two. Only then it carries out the actions. It also removes the records of resources
- * that are no longer configured.
+ * first, and may die between any two. Only then it carries out the actions. It also settles the records of resources
+ * that are no longer configured: see ha_judge_orphan().
  */
 #include "core/ha/cluster.h"
 

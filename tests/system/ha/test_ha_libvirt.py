@@ -221,6 +221,27 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait_runs("web", self.n2, self.n3)
 
+    def test_an_edit_of_the_resources_never_costs_a_definition(self):
+        self.add()
+        pid, definition = self.n1.pid_of("web"), Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        for text in ("vm: wbe\n", ""):
+            self.write_ha("resources.cfg", text)
+            self.wait(lambda: not self.record("web").get("guarded"), "web is left alone")
+            self.assertTrue(definition.exists())
+            self.write_ha("resources.cfg", "vm: web\n")
+            self.assertEqual(self.wait_runs("web", self.n1).pid_of("web"), pid)
+
+        self.n1.lose_power()
+        self.wait(lambda: self.record("web").get("state") == "fence", "the failover has begun")
+        self.write_ha("resources.cfg", "mv: web\n")
+        self.wait(lambda: not any(self.node_record(n).get("watchdog") for n in (self.n2, self.n3)), "all have read the mistake")
+        self.write_ha("resources.cfg", "vm: web\n")
+        self.wait_runs("web", self.n2, self.n3)
+
+        self.write_ha("resources.cfg", "")
+        self.ha("remove", "vm:web")
+        self.assertEqual((definition.exists(), self.record("web")), (False, {}))
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()

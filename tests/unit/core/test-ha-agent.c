@@ -94,6 +94,23 @@ static void a_lease_is_taken_only_with_a_proof(void **state)
                                  rows[i].verdict);
 }
 
+static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
+{
+        HaRecord r = HA_RECORD_INIT;
+        const HaOrphanFacts failing_over = { .has_mistakes = true, .is_owner_lost = true };
+
+        (void) state;
+        r.state = HA_STATE_FENCE;
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { 0 }), HA_ORPHAN_FORGET);
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .has_mistakes = true }), HA_ORPHAN_RELEASE);
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { true, .is_owner_lost = true }), HA_ORPHAN_RELEASE);
+        assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_KEEP);
+        r.target = 1; /* it may run there, and that guard forgets it */
+        assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_RELEASE);
+        r.is_released = true;
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .is_domain = true }), HA_ORPHAN_KEEP);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -101,6 +118,7 @@ int main(void)
                 cmocka_unit_test(local_state_and_devices_are_refused),
                 cmocka_unit_test(a_profile_names_each_storage_once),
                 cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
+                cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
