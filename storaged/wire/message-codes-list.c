@@ -295,6 +295,8 @@ const MessageCode message_codes[] = {
         { "HA_NODE_SIDELINED", "node '{node}' has failed {count} times in an hour, and stays in maintenance" },
         { "DO_START_GUARD", "start storaged and storaged-guard on it; the log of storaged says why it has not joined" },
         { "HA_NODE_SILENT", "node '{node}' does not report to the HA manager, so it gets no guests" },
+        { "HA_NAMESAKE", "{name} can't run on node '{node}', where another guest has its name" },
+        { "DO_RENAME_NAMESAKE", "rename that guest with `virsh domrename`, or undefine it" },
         { "DO_SHOW_HA", "`ha-manager status` shows its node and state" },
         { "DO_ARM_HA", "run `ha-manager crm-command arm-ha`" },
         { "HA_DISARMED", "HA is disarmed: the guests of a node that fails are not restarted" },

@@ -113,10 +113,15 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
         r->is_stale |= r->is_managed != is_managed;
         r->is_managed = is_managed;
         r->is_stale |= record->order != r->record.order && (r->is_owner || r->pid > 0 || !record->is_guarded);
+        if (resident_has_namesake(r)) {
+                const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+
+                r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
+        }
         r->record = *record;
         /* A unit exists on all nodes. A stopped one begins where its volumes are held, or else on the first node. */
         if (resident_is_domain(r))
-                r->is_defined = ha_domain_look(r->core, r->guest.name).inode != 0;
+                r->is_defined = !resident_has_namesake(r) && ha_domain_look(r->core, r->guest.name).inode != 0;
         else
                 r->is_defined =
                         r->is_owner || (record->owner == HA_NONE && (r->is_held_here || is_first_online(r->core, s)));
@@ -180,7 +185,8 @@ static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 /* A source whose copy is gone gives the target some time to resume its own. */
 static HaLocal describe(Resident *r)
 {
-        enum migration_role role = resident_is_domain(r) ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
+        bool may_migrate = resident_is_domain(r) && !resident_has_namesake(r);
+        enum migration_role role = may_migrate ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
         HaLocal local = { r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->is_defined, r->is_starting, r->answered };
 
         r->orphan_usec = role == MIGRATION_SOURCE && r->pid == 0 ? r->orphan_usec ?: now_usec() : 0;
@@ -285,10 +291,11 @@ static int add_row(HaNodeReport *report, const Resident *r)
                             r->ran_usec,
                             .is_running = r->pid > 0 && (r->is_owner || !r->is_migrating),
                             r->is_defined,
-                            r->is_held_elsewhere };
+                            r->is_held_elsewhere,
+                            resident_has_namesake(r) };
 
         if (r->is_removed || (!r->is_known && r->answered == 0) ||
-            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined))
+            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake))
                 return 0;
         if (str_set(&row.id, r->guest.id) >= 0 && str_set(&row.error, r->error) >= 0 &&
             VEC_PUSH(&report->rows, row) >= 0)

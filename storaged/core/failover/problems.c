@@ -50,6 +50,7 @@ static bool needs_help(enum ha_reason reason)
 {
         switch (reason) {
         case HA_REASON_NOT_FOUND:
+        case HA_REASON_NAMESAKE:
         case HA_REASON_NO_WATCHDOG:
         case HA_REASON_UNGUARDED:
         case HA_REASON_MAY_WRITE:
@@ -84,6 +85,17 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
                             error ? " (" : "", error ?: "", error ? ")" : "");
 }
 
+static void check_namesakes(Problems *list, const HaView *v, int i)
+{
+        const char *id = v->store.policy.resources[i].section->id;
+        const Problem p = { "HA_NAMESAKE", SEVERITY_WARNING, .object = id,
+                            .remedy = "rename that guest with `virsh domrename`, or undefine it" };
+
+        HA_EACH_NODE (node, v->facts[i].namesakes)
+                problem_add(list, &p, "%s can't run on node '%s', where another guest has its name", id,
+                            v->store.policy.nodes[node]);
+}
+
 static void check_cluster(Problems *list, const HaView *v)
 {
         const Problem disarmed = { "HA_DISARMED", .object = "ha", .remedy = "run `ha-manager crm-command arm-ha`" };
@@ -97,8 +109,10 @@ static void check_cluster(Problems *list, const HaView *v)
                 problem_add(list, &disarmed, "HA is disarmed: the guests of a node that fails are not restarted");
         for (int i = 0; i < v->store.policy.n_nodes; i++)
                 check_node(list, v, i);
-        for (int i = 0; i < v->store.policy.n_resources; i++)
+        for (int i = 0; i < v->store.policy.n_resources; i++) {
                 check_resource(list, v, i, d.statuses[i]);
+                check_namesakes(list, v, i);
+        }
 }
 
 void problems_of_ha(Problems *list)

@@ -35,7 +35,7 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         r->is_stale = r->is_admitted = true;
         if (!r->is_busy) /* else the end of its job wakes the agent */
                 duty_want(c, &ha_agent_duty, 0);
-        if (n >= 0 && r->is_managed && c->ha_agent->is_stopping)
+        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
         return n;

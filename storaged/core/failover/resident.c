@@ -63,6 +63,11 @@ bool resident_is_domain(const Resident *r)
         return r->guest.runner == &ha_domain_runner;
 }
 
+bool resident_has_namesake(const Resident *r)
+{
+        return r->identity == HA_IDENTITY_NAMESAKE;
+}
+
 static bool differs(FsSeen now, const FsSeen *before)
 {
         return now.inode != 0 && memcmp(&now, before, sizeof(now)) != 0;
@@ -75,6 +80,8 @@ static bool has_changed(const Resident *r)
 
 bool resident_needs_sync(const Resident *r)
 {
+        if (resident_has_namesake(r))
+                return false;
         if (!resident_is_domain(r))
                 return r->is_owner && r->is_managed && r->has_new_config;
         return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
@@ -149,11 +156,34 @@ static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct 
         return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
 }
 
+/* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
+static int identify(Job *j, Resident *r, struct storaged_error *err)
+{
+        const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = job_ha_identify(j, r->guest.id, &uuid, r->is_owner ? &r->record : NULL, &why);
+
+        if (n < 0)
+                return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+        r->uuid = uuid;
+        r->identity = (enum ha_identity) n;
+        if (resident_has_namesake(r))
+                definition_forget(r->core, r->guest.id);
+        return 0;
+}
+
 /* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
 static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
 {
         int n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
 
+        if (n >= 0 && resident_is_domain(r))
+                n = identify(j, r, err);
+        if (n >= 0 && resident_has_namesake(r)) {
+                *seen = (HaSighting) { 0 };
+                r->is_starting = r->is_defined = false;
+                return track(r, 0, err) ?: tell_guard(j, r, seen, err);
+        }
         if (n >= 0 && (!is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
                 n = track(r, seen->pid, err);
         if (n < 0)
@@ -195,8 +225,13 @@ static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_er
 static int synchronize(Job *j, Resident *r, struct storaged_error *err)
 {
         FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
-        int n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
+        int n;
 
+        if (resident_has_namesake(r))
+                return error_set(err, -EEXIST,
+                                 "node '%s' has another domain named '%s': rename it with virsh domrename",
+                                 r->core->node, r->guest.name);
+        n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
         if (n < 0)
                 return n;
         r->synced = before;
@@ -357,8 +392,16 @@ static int discard(Job *j, Resident *r, struct storaged_error *err)
 
 static int evict(Job *j, Resident *r, struct storaged_error *err)
 {
-        int n = r->pid > 0 ? kill_copy(j, r, err) : 0;
+        int n = resident_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
 
+        if (n < 0 || resident_has_namesake(r))
+                return n;
+        if (resident_is_domain(r) && r->identity != HA_IDENTITY_SAME && (r->pid > 0 || r->is_defined))
+                return error_set(err, -ENODATA,
+                                 "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
+                                 "remove or rename that",
+                                 r->guest.name);
+        n = r->pid > 0 ? kill_copy(j, r, err) : 0;
         log_info("%s belongs to another node: removing it here", r->guest.id);
         if (n >= 0 && resident_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
                 n = job_migration_abandon(j, r->guest.name, err);

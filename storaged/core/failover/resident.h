@@ -3,6 +3,7 @@
 /* The agent's state: what this node has of each resource, and the one job that works on it. */
 #include "base/strmap.h"
 #include "core/failover/runner.h"
+#include "core/ha-store/identity.h"
 #include "core/ha/agent.h"
 
 typedef struct Resident {
@@ -26,7 +27,9 @@ typedef struct Resident {
         unsigned n_at_gate; /* requests that are at the gate now */
         bool is_admitted;   /* it has passed the gate since */
         bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
-        FsSeen synced, profiled; /* its definition and its status file, when they were last copied */
+        HaUuid uuid;               /* of the domain with its name */
+        enum ha_identity identity; /* a namesake counts as neither defined nor running */
+        FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
         /* The answer to the last order. */
         uint64_t answered, ran_usec;
@@ -66,5 +69,6 @@ void resident_begin(Resident *r, enum ha_step step);
 /* Sends SIGKILL to its process, if it has one. */
 void resident_kill(const Resident *r);
 bool resident_is_domain(const Resident *r);
+bool resident_has_namesake(const Resident *r);
 /* Whether its definition has changed here, and the cluster's copy has to follow. */
 bool resident_needs_sync(const Resident *r);

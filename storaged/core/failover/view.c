@@ -138,6 +138,10 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                         (HaReport) { row->order, row->outcome,
                                      ha_presence_note(c, section->id, row->order * 8 + row->outcome), row->ran_usec };
         f->found_on = find_guest(v, section->id);
+        for (int node = 0; node < v->store.policy.n_nodes; node++) {
+                row = ha_node_report_find(&v->reports[node], section->id);
+                f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
+        }
         f->memory = profile->memory;
         f->can_migrate = profile->can_migrate;
         f->start_order = position;

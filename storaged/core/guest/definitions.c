@@ -139,7 +139,7 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
                         r = inventory_add_json(&found, json_get(record->data, "guests"));
                 INVENTORY_EACH (g, &found) {
                         g->owner = GUEST_LIBVIRT;
-                        if (r >= 0 && !strlist_has(&under_ha, g->name ?: ""))
+                        if (r >= 0 && !strlist_has(&under_ha, g->uuid ?: ""))
                                 r = str_set(&g->node, record->name)
                                             ?: str_set(&g->pinned, "its definition can't be changed until that node is back")
                                             ?: inventory_add(v, g);

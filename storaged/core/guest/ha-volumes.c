@@ -2,6 +2,7 @@
 #include "core/guest/ha-volumes.h"
 
 #include "base/macro.h"
+#include "core/ha-store/identity.h"
 #include "core/ha-store/report.h"
 #include "core/ha-store/store.h"
 #include "wire/volname.h"
@@ -62,16 +63,18 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         return job_ha_store_load(j, &store, err) ?: job_aside(j, search, &s, err);
 }
 
-int job_list_ha_domains(Job *j, StrList *names, struct storaged_error *err)
+int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore store = { 0 };
         int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
 
         for (int i = 0; r >= 0 && i < store.policy.n_resources; i++) {
                 const HaSection *section = store.policy.resources[i].section;
+                HaUuid uuid = { "" };
 
-                if (section->type != HA_TYPE_UNIT && section->request != HA_REQUEST_IGNORED &&
-                    strlist_adds(names, ha_resource_get_name(section)) < 0)
+                if (section->type != HA_TYPE_UNIT && section->request != HA_REQUEST_IGNORED)
+                        r = job_ha_uuid_read(j, section->id, &uuid, err);
+                if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
                         r = error_oom(err);
         }
         return r;

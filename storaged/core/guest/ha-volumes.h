@@ -7,5 +7,5 @@
 int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
 /* Pure. -EBUSY if an HA resource could not start afterwards. */
 int ha_volumes_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err);
-/* Appends the names of the libvirt guests that HA manages. */
-int job_list_ha_domains(Job *j, StrList *names, struct storaged_error *err);
+/* Appends the UUIDs of the libvirt guests that HA manages. */
+int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err);

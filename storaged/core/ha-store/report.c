@@ -17,6 +17,7 @@ static const JsonField row_fields[] = {
         JSON_BOOL(HaReportRow, is_running, "running"),
         JSON_BOOL(HaReportRow, is_defined, "defined"),
         JSON_BOOL(HaReportRow, is_held_elsewhere, "held-elsewhere"),
+        JSON_BOOL(HaReportRow, has_namesake, "namesake"),
         { 0 },
 };
 

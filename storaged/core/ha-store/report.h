@@ -16,6 +16,7 @@ typedef struct HaReportRow {
         char *error;       /* why it has failed, or is blocked; or NULL */
         bool is_running, is_defined;
         bool is_held_elsewhere; /* another node holds one of its volumes. Matters only until its record is guarded */
+        bool has_namesake;      /* another domain has its name there */
 } HaReportRow;
 
 /*

@@ -6,6 +6,7 @@
 
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
+#include "core/ha-store/identity.h"
 #include "core/job/record.h"
 #include "wire/json-struct.h"
 
@@ -301,11 +302,18 @@ int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err)
 
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err)
 {
-        int r = load_store(j, ret, name, err);
+        int r = load_store(j, ret, name, err), i = r < 0 ? HA_NONE : ha_store_find(ret, name);
+        const char *id = i == HA_NONE ? NULL : ret->policy.resources[i].section->id;
 
-        if (r >= 0)
-                *ret_resource = ha_store_find(ret, name);
-        return r;
+        if (id && !str_eq(id, name)) {
+                const HaUuid local = ha_uuid_read_local(job_get_core(j), name);
+
+                r = job_ha_identify(j, id, &local, ret->records[i].owner == ret->self ? &ret->records[i] : NULL, err);
+        }
+        if (r < 0)
+                return r;
+        *ret_resource = r == HA_IDENTITY_NAMESAKE ? HA_NONE : i;
+        return 0;
 }
 
 /* --- writing */

@@ -48,7 +48,8 @@ int job_ha_store_load(Job *j, HaStore *ret, struct storaged_error *err);
 int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err);
 /*
  * Loads the record of one resource only; a damaged one is -EBADMSG. `name` is its id, or the name of its domain.
- * *ret_resource is HA_NONE if HA has no such resource. Without resources, this costs one read.
+ * *ret_resource is HA_NONE if HA has no such resource, or if this node's domain of that name is another guest.
+ * Without resources, this costs one read.
  */
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err);
 

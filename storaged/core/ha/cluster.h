@@ -157,6 +157,7 @@ typedef struct HaFacts {
         uint64_t memory; /* bytes */
         bool can_migrate;
         uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */
+        HaNodeSet namesakes;  /* where another domain has its name, so that libvirt would refuse it */
 } HaFacts;
 
 typedef struct HaCluster {
@@ -191,6 +192,7 @@ enum ha_reason {
         HA_REASON_NODE_LOST,
         HA_REASON_NODE_SILENT,
         HA_REASON_NODE_SHUT_DOWN,
+        HA_REASON_NAMESAKE,
         HA_REASON_MAY_RUN,
         HA_REASON_NO_WATCHDOG,
         HA_REASON_UNGUARDED,

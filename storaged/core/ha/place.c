@@ -17,7 +17,7 @@ typedef struct Survey {
         const HaBundle *bundle;
 
         /* of its bundle */
-        HaNodeSet held, tried, homes;
+        HaNodeSet held, tried, homes, namesakes;
         HaNodeSet heading, stuck; /* where others are going; where those are that can't be moved */
         bool has_failback;
         uint64_t memory, memory_on[HA_NODES_MAX];
@@ -101,6 +101,7 @@ static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
 
         s->held |= held;
         s->tried |= r->tried;
+        s->namesakes |= p->cluster->facts[i].namesakes;
         s->homes |= ha_node_bit(r->home);
         s->has_failback &= p->cluster->policy->resources[i].has_failback;
         s->memory += memory;
@@ -190,6 +191,10 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         *set &= s->bundle->rule ? s->bundle->rule->allowed : UINT64_MAX;
         if (!*set)
                 return (HaStatus) { HA_REASON_RULE };
+        before = *set;
+        *set &= ~s->namesakes;
+        if (!*set)
+                return (HaStatus) { HA_REASON_NAMESAKE, ha_first_node(before) };
         status = require_storages(p, s, set);
         if (!*set)
                 return status;

@@ -242,6 +242,35 @@ class Libvirt(LibvirtCase):
         self.ha("remove", "vm:web")
         self.assertEqual((definition.exists(), self.record("web")), (False, {}))
 
+    def test_another_guest_of_the_same_name_is_left_alone_and_its_node_avoided(self):
+        def is_reported():
+            return any(row["code"] == "HA_NAMESAKE" for row in self.n3.d.get("/nodes/n3/problems"))
+        self.n2.runs = lambda name: False  # its `web` is not a second copy
+        self.add()
+        volume = self.n2.d.alloc("shared", 200, size="1M")
+        self.define(self.n2, "web", self.n2.d.path(volume))
+        self.n2.virsh("start", "web")
+        pid = self.n2.pid_of("web")
+        self.wait(is_reported, "the namesake is reported")
+        self.cli_refused(self.ha("migrate", "vm:web", "n2", check=False), text="node 'n2' has another guest of the same name")
+
+        self.n2.virsh("undefine", "web")  # now it is transient
+        self.n2.d.stop()
+        self.n2.start()
+        self.n1.lose_power()
+        self.wait_runs("web", self.n3)
+        self.assertEqual((self.n2.pid_of("web"), self.results(self.n2, "hastart"), is_reported()), (pid, [], True))
+        self.assertNotIn("vm:web", Path(self.n2.root, "run/storaged-guard/state.json").read_text())
+        self.n2.virsh("destroy", "web")
+        self.wait(lambda: not is_reported(), "n2 may take the guest again")
+
+        self.define(self.n2, "web", self.n2.d.path(volume))
+        self.n1.power_on()
+        self.wait(lambda: not self.n1.has("web"), "n1 has removed its copy, which has the same UUID")
+        self.n2.lose_power()
+        self.wait(lambda: self.n3.online() == ["n1", "n3"] and self.n3.is_writable(), "n2 is lost")
+        self.cli_refused(self.n3.d.pvesm("free", volume, check=False), text="web")
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
@@ -276,7 +305,7 @@ class Libvirt(LibvirtCase):
         self.cli_refused(self.n1.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
 
         self.n2.d.stop()  # or it would remove the definition first
-        self.define(self.n2, "web", self.disk)
+        self.n2.virsh("define", Path(self.n1.root, "etc/libvirt/qemu/web.xml").resolve())
         self.cli_refused(self.n2.virsh("start", "web", check=False), text="storaged can't be asked")
         self.n2.start()
         self.cli_refused(self.n2.virsh("start", "web", check=False))

@@ -42,6 +42,16 @@ export const failover: ReasonTexts = {
     "节点 '{node}' 未向 HA 管理器报告，因此不会分配客户机",
     "вузол '{node}' не звітує менеджеру HA, тож не отримує машин",
   ],
+  HA_NAMESAKE: [
+    "{name} kann nicht auf Knoten '{node}' laufen, weil dort ein anderer Gast denselben Namen hat",
+    "{name} 无法在节点 '{node}' 上运行，因为那里有同名的其他客户机",
+    "{name} не може працювати на вузлі '{node}', бо там інша машина має таку саму назву",
+  ],
+  DO_RENAME_NAMESAKE: [
+    'jenen Gast mit `virsh domrename` umbenennen oder seine Definition entfernen',
+    '用 `virsh domrename` 重命名该客户机，或删除其定义',
+    'перейменуйте ту машину через `virsh domrename` або вилучіть її визначення',
+  ],
   DO_SHOW_HA: [
     '`ha-manager status` zeigt Knoten und Zustand',
     '`ha-manager status` 显示其节点和状态',

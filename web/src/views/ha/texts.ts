@@ -484,6 +484,12 @@ export const reasons = catalogue({
     '{name} 优先使用其他节点，会将它迁回。',
     '{name} віддає перевагу іншому вузлу й повернуло б її.',
   ],
+  namesake: [
+    '{name} has another guest of the same name.',
+    'Auf {name} gibt es einen anderen Gast mit demselben Namen.',
+    '{name} 上有同名的其他客户机。',
+    'На {name} є інша машина з такою самою назвою.',
+  ],
   memory: [
     'There is not enough free memory where it could run.',
     'Wo er laufen könnte, ist nicht genug Arbeitsspeicher frei.',

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether this node's libvirt domain is an HA guest, or only has its name. libvirt is not asked, as it may hang. */
+#include "core/ha/cluster.h"
+#include "core/job/job.h"
+
+typedef struct HaUuid {
+        char text[37]; /* "": there is none */
+} HaUuid;
+
+enum ha_identity {
+        HA_IDENTITY_UNKNOWN, /* this node or the cluster has no definition */
+        HA_IDENTITY_SAME,
+        HA_IDENTITY_NAMESAKE,
+};
+
+/* That of the domain with this name that is defined or runs here. */
+HaUuid ha_uuid_read_local(const Core *c, const char *name);
+/* That in the cluster's definition of the resource. */
+int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err);
+/* Returns enum ha_identity, or an error. `owned` is the resource's record if this node is its owner, else NULL. */
+int job_ha_identify(Job *j, const char *id, const HaUuid *local, const HaRecord *owned, struct storaged_error *err);
