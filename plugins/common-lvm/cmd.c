@@ -31,6 +31,7 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/str.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
@@ -216,6 +217,25 @@ static int run_line(const LvmCmd *c, const char *line, int *ret)
         return 0;
 }
 
+/*
+ * Whenever LVM writes the metadata, it marks the devices that this node lacks as missing for all nodes, and the mark
+ * outlasts their return. Some of its commands refuse to do that; lvremove, vgextend and others don't.
+ */
+static bool keeps_metadata(const char *line)
+{
+        return str_skip(line, "lvchange -y -a") || str_skip(line, "lvchange --refresh ") ||
+               str_skip(line, "vgchange --lock-start ") || str_skip(line, "vgchange --lock-stop ");
+}
+
+int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        if (!c->lacks_device)
+                return 0;
+        return error_set(err, -ENODEV, "%s: cannot %s: %s", c->what, action,
+                         "a device of the volume group is missing on this node; restore it first (see `pvesm lun "
+                         "list`), or if it is back, run `vgextend --restoremissing`");
+}
+
 static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt, va_list ap)
 {
         AUTO(freep) char *line = NULL;
@@ -223,6 +243,9 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
 
         if (r < 0)
                 return error_set(err, r, "out of memory");
+        r = a->report || keeps_metadata(line) ? 0 : lvm_cmd_check_whole(c, action, err);
+        if (r < 0)
+                return r;
         assert(!current); /* liblvm2cmd runs one command at a time */
         current = a;
         r = run_line(c, line, &status);

@@ -20,6 +20,7 @@ typedef struct LvmCmd {
         bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         bool skips_locks;   /* for reports only: take no lock, not even the local ones */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
+        bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
         VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
@@ -34,13 +35,15 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n);
 /*
  * Runs one LVM command. Returns 0 or an error with LVM's message. `action`, such as "create volume x", is for that
  * message. -EBUSY (locked by another host, or in use), -ENOENT, -EEXIST, -ENOSPC, -EAGAIN (the VG's locks are not
- * started), -EIO for all others.
+ * started), -ENODEV (it would change a group that lacks a device), -EIO for all others.
  */
 int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));
 /* The same for a report; free *ret with json_object_put(). */
 int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 5, 6)));
+/* The check of lvm_cmd() for missing devices, for callers that change something else first. */
+int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err);
 /* Asks the LUNs of the group. The first that is write-protected, borrowed; or NULL. */
 const char *lvm_cmd_find_protected(LvmCmd *c);
 /* Starts the locks of a volume group unless they are started, and waits until they are ready. */

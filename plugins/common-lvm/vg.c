@@ -349,6 +349,7 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
                 return r;
         }
         next.is_sure = read_areas(v, &next, before);
+        c->lacks_device = next.n_missing > 0;
         next.number = ++n_reports;
         vg_deinit(v);
         *v = next;

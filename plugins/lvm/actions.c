@@ -187,14 +187,14 @@ static int vg_create(Act *a)
         return r;
 }
 
-/* If a storage has recorded the group, limits LVM to its devices, and to `more` (or NULL). */
+/* Limits LVM to the group's devices and `more`. If that is NULL, only for a group that a storage has recorded. */
 static int limit_to_record(Act *a, const char *more)
 {
         AUTO(strlist_deinit) StrList devices = STRLIST_INIT;
         AUTO(vg_deinit) Vg v = { 0 };
         int r = pin_load(&a->cmd.pin, a->vg, a->err);
 
-        if (r < 0 || !vg_record_exists(&a->cmd.pin.record))
+        if (r < 0 || (!more && !vg_record_exists(&a->cmd.pin.record)))
                 return r;
         r = vg_refresh(&v, &a->cmd, a->vg, a->err);
         if (r < 0 || !more)
@@ -214,6 +214,8 @@ static int vg_extend(Act *a)
 
         if (r == 0)
                 r = limit_to_record(a, device);
+        if (r == 0)
+                r = lvm_cmd_check_whole(&a->cmd, "extend the volume group", a->err);
         if (r == 0)
                 r = make_empty(a, device, arg(a, "wipe-signature"));
         if (r == 0)

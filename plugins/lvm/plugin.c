@@ -119,11 +119,11 @@ int lvm_clean_up(Lvm *l, struct storaged_error *err)
 
 /*
  * Cleaning up changes the group, which needs LVM's lock or the storage's. A listing that activates the storage doesn't
- * hold the latter.
+ * hold the latter. It also needs all devices.
  */
 static bool may_clean_up(const Lvm *l)
 {
-        return !l->is_shared || vg_is_shared(&l->state);
+        return l->state.n_missing == 0 && (!l->is_shared || vg_is_shared(&l->state));
 }
 
 static int lvm_activate_storage(void *self, struct storaged_error *err)

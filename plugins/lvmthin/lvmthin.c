@@ -109,7 +109,7 @@ static int thin_activate_storage(void *self, struct storaged_error *err)
                 r = pool_look(l->vg, l->pool, &p, err);
         if (r == 0 && !p.is_active)
                 r = lvm_cmd(&l->cmd, "activate its thin pool", err, "lvchange -y -ay %s/%s", l->vg, l->pool);
-        return r == 0 ? thin_repair(l, err) : r;
+        return r == 0 && l->state.n_missing == 0 ? thin_repair(l, err) : r;
 }
 
 static int thin_status(void *self, struct storaged_status *ret, struct storaged_error *err)

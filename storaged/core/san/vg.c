@@ -175,7 +175,7 @@ static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
         return r;
 }
 
-/* No volume of the group may be active on any node. */
+/* Every node must have all LUNs of the group, and no active volume in it. */
 static int check_unused(Job *j, Vg *v, bool must_be_empty, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -185,6 +185,11 @@ static int check_unused(Job *j, Vg *v, bool must_be_empty, struct storaged_error
                 json_object *o = answers.items[i].data, *active = json_get(o, "active");
                 uint64_t n_lvs = json_get_uint(o, "lvs", 0);
 
+                if (json_get_uint(o, "missing", 0) > 0)
+                        return error_set(
+                                err, -ENODEV,
+                                "node %s lacks a LUN of volume group \"%s\"; restore it first (see `pvesm lun list`)",
+                                answers.items[i].node, v->name);
                 if (must_be_empty && n_lvs > 0)
                         return error_set(err, -ENOTEMPTY, "volume group \"%s\" has %llu volumes; remove them first",
                                          v->name, (unsigned long long) n_lvs);

@@ -341,6 +341,20 @@ while usable() != 4:
 
     # --- removal
 
+    def test_a_node_that_lacks_a_lun_does_not_mark_it_missing(self):
+        number, wwid = self.new_lun()
+        luns = f"{san.device(self.new_lun()[0])} {san.device(number)}"
+        near, wide = "pair:vm-100-disk-0", "pair:vm-100-disk-1"
+        self.addCleanup(self.on, 1, f"pvesm remove pair; vgremove -ff pair; pvremove -ff {luns}; udevadm settle", timeout=120)
+        self.must(1, f"vgcreate -q pair {luns} && pvesm add lvm pair --vgname pair --shared 1 && "
+                     "pvesm alloc pair 100 '' 4M && pvesm alloc pair 100 '' 80M", timeout=120)
+        self.must(1, f"udevadm settle; multipath -R 5 -f {wwid}", timeout=120)
+        self.assertIn("is missing on this node", self.on(1, f"pvesm free {near} 2>&1", timeout=120)[1])
+        self.assertIn("node n1 lacks a LUN", self.on(1, "pvesm vg convert pair --locking none 2>&1", timeout=120)[1])
+        for n, volume in (1, near), (2, wide):
+            self.must(n, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=120)
+        self.must(1, f"multipathd add map {wwid} && udevadm settle && pvesm free {near}", timeout=120)
+
     def test_removal_refuses_what_is_in_use_and_takes_nothing(self):
         number, wwid = self.new_lun()
         device = san.device(number)

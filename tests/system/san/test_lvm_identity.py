@@ -125,6 +125,25 @@ class OneNode(Disks, DaemonTest):
             self.assertIn("another group of that name", json.dumps(reply.json))
         self.assertEqual(self.read(guests), before)
 
+    def test_a_group_that_lacks_a_lun_is_not_changed(self):
+        second, spare = self.lockd.disk(), self.lockd.disk()
+        both = ("--devices", f"{self.lun},{second}")
+        self.lockd.lvm("vgextend", *both, "ibm", second)
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-101-disk-0", *both, "ibm", second)
+        before = self.read(self.lun)
+
+        def refused(action, **args):
+            reply = self.d.request("POST", f"/nodes/localhost/actions/lvm/{action}", {"vgname": "ibm", **args})
+            self.assertIn("is missing on this node", json.dumps(reply.json))
+        with self.away(second):
+            refused("vg-extend", device=spare)
+        self.add()
+        with self.away(second):
+            refused("vg-extend", device=spare)
+            refused("vg-convert", locking="none")
+        self.assertTrue(self.read(self.lun) == before, "the metadata is unchanged")
+        self.d.post("/nodes/localhost/actions/lvm/vg-extend", vgname="ibm", device=spare)
+
     def test_without_a_record_the_hosts_filter_decides(self):
         self.group("vm-666-disk-0")
         self.assertIn("different volume groups", self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", check=False).err)

@@ -221,6 +221,14 @@ static void refused_by_checks(void **state)
         assert_contains(run(VG_CONVERT, "vg1"), "volume vm-1 is active on node n2");
         assert_false(has_changed());
         assert_string_equal(run(VG_START, "vg1"), "OK");
+        info[1] = ",\"missing\":1";
+        assert_contains(run(VG_DESTROY, "vg2"), "node n2 lacks a LUN");
+        assert_false(has_changed());
+        info[0] = ",\"missing\":1";
+        info[1] = NULL;
+        assert_contains(run(VG_CONVERT, "vg1"), "node n1 lacks a LUN");
+        assert_false(has_changed());
+        assert_string_equal(run(VG_START, "vg1"), "OK");
 }
 
 /* Else another node could give the same IDs. */
