@@ -42,6 +42,8 @@ typedef struct Apply {
         Cfg cfg;
         Hand hand;
         char *conf, *overrides; /* the new drop-ins; NULL: no file */
+        const char *retry;      /* no_path_retry of the listed LUNs, or NULL */
+        char retry_buf[CFG_NUMBER_SIZE];
         json_object *differences;
         bool is_real; /* not with --root: then multipath isn't run */
 } Apply;
@@ -178,11 +180,15 @@ static void compare_default(void *userdata, const char *key, const char *value)
         const char *own = hand_find(&p->hand, key);
         char text[512];
 
-        if (!own || strcmp(own, value) == 0)
+        if (own && p->retry && strcmp(key, "no_path_retry") == 0 && strcmp(own, p->retry) != 0)
+                (void) snprintf(text, sizeof(text), "/etc/multipath.conf sets %s %s: allowed LUNs get %s instead", key,
+                                own, p->retry);
+        else if (own && strcmp(own, value) != 0)
+                (void) snprintf(text, sizeof(text),
+                                "/etc/multipath.conf sets %s %s, the cluster sets %s: the node's own setting is used",
+                                key, own, value);
+        else
                 return;
-        (void) snprintf(text, sizeof(text),
-                        "/etc/multipath.conf sets %s %s, the cluster sets %s: the node's own setting is used", key, own,
-                        value);
         json_push(p->differences, json_object_new_string(text));
 }
 
@@ -226,7 +232,7 @@ static int find_retry(void *userdata, const char *section, const char *key, cons
  * The value of no_path_retry for LUNs without their own. NULL if it is set for arrays, in multipath.conf or in the
  * cluster's overrides, because a setting for a LUN would take precedence.
  */
-static const char *get_retry(const Apply *p)
+static const char *get_retry(const Apply *p, char buf[static CFG_NUMBER_SIZE])
 {
         const char *overrides = storaged_config_get(p->act->args, "overrides"),
                    *own = hand_find(&p->hand, "no_path_retry");
@@ -235,9 +241,7 @@ static const char *get_retry(const Apply *p)
 
         if (overrides)
                 (void) conf_read(overrides, strlen(overrides), find_retry, &is_set, &why);
-        if (is_set || (own && strcmp(own, "queue") == 0))
-                return NULL;
-        return own ? own : cfg_get_retry(&p->cfg);
+        return is_set ? NULL : cfg_pick_retry(&p->cfg, own, hand_find(&p->hand, "polling_interval"), buf);
 }
 
 static int parse_config(Apply *p)
@@ -279,11 +283,12 @@ static int prepare(Apply *p)
                 return r;
         read_hand(p);
         if (!cfg_is_empty(&p->cfg)) {
+                p->retry = get_retry(p, p->retry_buf);
                 cfg_each_default(&p->cfg, compare_default, p);
                 f = open_memstream(&p->conf, &len);
                 if (!f)
                         return -ENOMEM;
-                cfg_render(&p->cfg, is_by_hand, p, get_retry(p), f);
+                cfg_render(&p->cfg, is_by_hand, p, p->retry, f);
                 if (fclose(f) != 0)
                         return -ENOMEM;
         }

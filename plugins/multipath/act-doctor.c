@@ -53,6 +53,14 @@ static size_t check_lun(Act *a, json_object *lun)
                     "if all paths fail, its I/O hangs forever, and so do LVM and all processes that use it");
                 n++;
         }
+        /* "-": it is set nowhere. Without a path, "off" may only mean that the time is up. */
+        if ((strcmp(queueing, "off") == 0 || strcmp(queueing, "-") == 0) && json_get_uint(lun, "n_active", 0) > 0) {
+                row(a, "warning", "MULTIPATH_NO_QUEUEING", wwid,
+                    "allow the LUN in multipath.cfg of the cluster (pvesm lun allow); if it is allowed, set "
+                    "no-path-retry to a number in its section there",
+                    "if all paths fail even for a moment, its guests get I/O errors");
+                n++;
+        }
         return n;
 }
 

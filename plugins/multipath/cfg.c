@@ -12,8 +12,12 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/vpd.h"
+
+#define QUEUE_SECONDS 80  /* how long I/O waits for a path, at least */
+#define POLLING_SECONDS 5 /* the default, ours and multipathd's */
 
 enum { IN_DEFAULTS = 1, IN_WWID = 2 };
 
@@ -234,14 +238,24 @@ bool cfg_has_key(const Cfg *c, const char *key)
         return false;
 }
 
-const char *cfg_get_retry(const Cfg *c)
+/* 0 if it is missing, or a word such as `fail`. */
+static long to_number(const char *value)
 {
-        const char *own = cfg_find(c, "", "no-path-retry");
+        return value ? MAX(strtol(value, NULL, 10), 0) : 0;
+}
 
-        for (size_t i = 0; !own && i < sizeof(baseline) / sizeof(baseline[0]); i++)
-                if (strcmp(baseline[i].key, "no-path-retry") == 0)
-                        own = baseline[i].value;
-        return own;
+const char *cfg_pick_retry(const Cfg *c, const char *own, const char *own_interval, char buf[static CFG_NUMBER_SIZE])
+{
+        const char *wanted = cfg_find(c, "", "no-path-retry");
+        long interval = to_number(own_interval ?: cfg_find(c, "", "polling-interval")) ?: POLLING_SECONDS;
+
+        if (own && strcmp(own, "queue") == 0)
+                return NULL;
+        if (!wanted) {
+                (void) snprintf(buf, CFG_NUMBER_SIZE, "%ld", (QUEUE_SECONDS - 1) / MIN(interval, POLLING_SECONDS) + 1);
+                wanted = buf;
+        }
+        return to_number(own) > to_number(wanted) ? own : wanted;
 }
 
 static void to_underscores(const char *key, char ret[static 40])

@@ -11,6 +11,7 @@
 #include <storaged/error.h>
 
 #define CFG_LUNS_MAX 4096u
+#define CFG_NUMBER_SIZE 24
 
 typedef struct CfgPair {
         char section[256]; /* WWID, or "" for the defaults */
@@ -33,8 +34,12 @@ int cfg_parse(const char *text, size_t len, Cfg *ret, struct storaged_error *err
 int cfg_is_empty(const Cfg *c);
 /* True if any section sets this key. */
 bool cfg_has_key(const Cfg *c, const char *key);
-/* The default for no-path-retry: from this file, or built in. */
-const char *cfg_get_retry(const Cfg *c);
+/*
+ * no_path_retry for LUNs without their own, borrowed or in `buf`; NULL: set none. `own`, `own_interval`: the node's
+ * defaults for it and for polling_interval, or NULL. `own` counts only if it waits longer: multipathd's table of arrays
+ * may have overruled it so far.
+ */
+const char *cfg_pick_retry(const Cfg *c, const char *own, const char *own_interval, char buf[static CFG_NUMBER_SIZE]);
 /*
  * Renders the drop-in. `keep(userdata, key)`: the node's administrator has set that default, so it is omitted. `retry`:
  * no_path_retry for LUNs without their own; NULL: omit it. It must be set for each LUN, because multipathd's built-in

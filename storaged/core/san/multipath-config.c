@@ -184,7 +184,8 @@ static void on_file(Core *c, const DutyEvent *e)
                 apply(m);
 }
 
-const Duty multipath_config_duty = { .files = DUTY_FILES("multipath*"), .on_event = on_file };
+/* Also at the start: another release may have written the drop-ins, and the next boot reads them before we run. */
+const Duty multipath_config_duty = { .wake_on = DUTY_ON_READY, .files = DUTY_FILES("multipath*"), .on_event = on_file };
 
 static int on_waited(sd_event_source *source, uint64_t usec, void *userdata)
 {

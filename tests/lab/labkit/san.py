@@ -120,6 +120,11 @@ def renumber_lun(lab, number, serial, megabytes=1024):
     add_lun(lab, number, serial, megabytes)
 
 
+def set_model(lab, number, vendor, product):
+    """Nodes that find the LUN from now on give it multipathd's built-in settings for that array."""
+    _lun(lab, "update", number, "--params", f"vendor_id={vendor},product_id={product}")
+
+
 def protect_lun(lab, number, is_protected):
     """The array refuses writes, and tells no node."""
     _lun(lab, "update", number, "--params", f"readonly={int(is_protected)}")

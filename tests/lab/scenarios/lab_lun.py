@@ -50,12 +50,14 @@ class Luns(LabCase):
         rows = [r for r in self.matrix(*options, n=n)["luns"] if r["wwid"] == wwid]
         return rows[0] if rows else None
 
-    def new_lun(self, megabytes=64):
+    def new_lun(self, megabytes=64, model=None):
         """A LUN that both nodes have found: its number and WWID."""
         number = Luns.next_number
         Luns.next_number += 1
         self.fault("lun-add", number, number, megabytes)
         self.addCleanup(self.take_away, number)
+        if model:
+            san.set_model(self.lab, number, *model)
         out = self.must(1, "pvesm lun scan")
         self.assertIn(f"n2: new LUN {san.wwid(number)}", out)
         return number, san.wwid(number)
@@ -306,7 +308,7 @@ while usable() != 4:
             wait_until(lambda n=n: "ibm-1" in self.must(n, "dmsetup ls"), f"the map's alias on node {n}", 60)
             self.assertIn('alias "ibm-1"', self.must(n, "multipathd show config local"))
             # With the LUN, where the built-in table of arrays can't overrule it.
-            self.assertRegex(self.must(n, "multipathd show config local"), f'wwid "{wwid}"[^}}]*no_path_retry 5')
+            self.assertRegex(self.must(n, "multipathd show config local"), f'wwid "{wwid}"[^}}]*no_path_retry 40')
             # The node's own configuration stays, and where it differs that is said.
             self.assertIn('find_multipaths "no"', self.must(n, "multipathd show config local").replace('"off"', '"no"'))
             self.assertRegex(self.must(n, "pvesm lun multipath"), "differs: .*find_multipaths no, the cluster sets strict")
@@ -324,6 +326,23 @@ while usable() != 4:
         self.assertEqual(self.must(1, "cat /etc/multipath/wwids 2> /dev/null || true"), listed, "what was in the list before us stays in it")
         self.assertEqual({node["n_active"] for node in self.row(wwid)["nodes"].values()}, {4})
         self.tell("during", "allowed, aliased, taken back: one reconfigure a change on each node, the node's own words kept and reported")
+
+    def test_a_default_of_fail_does_not_reach_an_allowed_lun(self):
+        """multipathd's built-in entry for this array overrules the default, and queues forever."""
+        _, wwid = self.new_lun(model=("IBM", "2145"))
+        site = "/etc/multipath/conf.d/site.conf"
+
+        def warned_at(queueing):
+            wait_until(lambda: f"{wwid} {queueing}" in self.on(1, "multipathd show maps raw format '%w %Q'")[1], queueing, 60, 0.5)
+            rows = json.loads(self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
+            return {row["object"]: row["code"] for row in rows if "QUEUE" in row["code"]}
+
+        self.addCleanup(self.must, 1, f"rm {site}; pvesm lun disallow {wwid}; multipathd reconfigure")
+        self.must(1, f"mkdir -p {os.path.dirname(site)} && cat > {site} && multipathd reconfigure", stdin=b"defaults {\n no_path_retry fail\n}\n")
+        self.assertEqual(warned_at("on")[wwid], "MULTIPATH_QUEUES_FOR_EVER")
+        self.must(1, f"pvesm lun allow {wwid}")
+        self.assertEqual(warned_at("40 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
+        self.assertIn("queue_if_no_path", self.must(1, f"dmsetup table {wwid}"))
 
     def test_path_grouping_policy_applies_with_alua_priorities(self):
         """multipath-tools 0.9.6 and later would group these paths by priority, whatever the configured policy is."""

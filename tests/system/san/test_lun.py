@@ -290,7 +290,7 @@ class Config(DaemonTest):
     def test_no_endless_queueing_unless_configured(self):
         """The built-in table of arrays has `queue` for many and comes before the defaults, so it stands with the LUN."""
         device = "devices {\n device {\n vendor X\n product Y\n no_path_retry 5\n }\n}\n"
-        for place, text, retry in (("multipath.conf", "defaults {\n no_path_retry 7\n}\n", "7"), ("multipath.conf", "defaults {\n no_path_retry queue\n}\n", None),
+        for place, text, retry in (("multipath.conf", "defaults {\n no_path_retry 70\n}\n", "70"), ("multipath.conf", "defaults {\n no_path_retry queue\n}\n", None),
                                    ("multipath.conf", device, None), ("multipath/conf.d/own.conf", device, None), ("multipath.conf", "", "16"),
                                    ("pve/multipath-overrides.conf", device, None)):
             self.write_conf(place, text)
@@ -299,6 +299,25 @@ class Config(DaemonTest):
             said = f'wwid "3600a"\n {"{16}"}no_path_retry "{retry}"' if retry else 'wwid "3600a"\n {8}}'
             wait_until(lambda s=said: re.search(s, self.conf() or ""), f"no_path_retry {retry} after {place}")
             self.write_conf(place, "")
+
+    def test_a_default_of_the_node_never_shortens_queueing(self):
+        for node, cluster, retry in (("no_path_retry 0", "", "16"), ("no_path_retry 2", "", "16"), ("polling_interval 3", "", "27"),
+                                     ("", "polling-interval 1", "80"), ("polling_interval 10", "", "16"), ("no_path_retry fail", "no-path-retry 9", "9"),
+                                     ("", "no-path-retry fail", "fail"), ("no_path_retry fail", "", "16")):
+            self.write_conf("multipath.conf", f"defaults {{\n {node}\n}}\n")
+            self.write("multipath.cfg", f"defaults: all\n\t{cluster}\nwwid: 3600a\n# {node}\n")
+            self.assertTrue(self.state()["applied"])
+            self.assertRegex(self.conf(), f'wwid "3600a"\n +no_path_retry "{retry}"', (node, cluster))
+        self.assertEqual(self.state()["differences"], ["/etc/multipath.conf sets no_path_retry fail: allowed LUNs get 16 instead"])
+        self.assert_start_replaces(self.conf().replace('"16"', '"fail"'))
+
+    def assert_start_replaces(self, old):
+        """A drop-in that an earlier release wrote for the same multipath.cfg."""
+        new = self.conf()
+        self.d.stop()
+        self.write_conf("multipath/conf.d/storaged.conf", old)
+        self.d = self.start_daemon()
+        wait_until(lambda: self.conf() == new, "the new drop-in, without any request")
 
     def test_packaged_defaults_are_not_manual_settings(self):
         self.write_conf("multipath.conf", "# brought by the package\ndefaults {\n    user_friendly_names yes\n}\n")
