@@ -51,12 +51,13 @@ static const CfgKey keys[] = {
         { "skip-kpartx", IN_DEFAULTS | IN_WWID, 0, 0, "yes no" },
 };
 
+/* No skip-kpartx: any LUN, listed or not, may have a partition that the node needs. */
 static const struct {
         const char *key, *value;
 } baseline[] = {
-        { "user-friendly-names", "no" }, { "find-multipaths", "strict" }, { "skip-kpartx", "yes" },
-        { "recheck-wwid", "yes" },       { "polling-interval", "5" },     { "no-path-retry", "16" },
-        { "fast-io-fail-tmo", "5" },     { "dev-loss-tmo", "30" },
+        { "user-friendly-names", "no" }, { "find-multipaths", "strict" }, { "recheck-wwid", "yes" },
+        { "polling-interval", "5" },     { "no-path-retry", "16" },       { "fast-io-fail-tmo", "5" },
+        { "dev-loss-tmo", "30" },
 };
 
 void cfg_deinit(Cfg *c)

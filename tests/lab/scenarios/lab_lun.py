@@ -6,6 +6,7 @@ The array is the lab's (iSCSI, four paths to each LUN); what is asserted is what
 """
 import json
 import os
+import struct
 import sys
 import time
 
@@ -326,6 +327,22 @@ while usable() != 4:
         self.assertEqual(self.must(1, "cat /etc/multipath/wwids 2> /dev/null || true"), listed, "what was in the list before us stays in it")
         self.assertEqual({node["n_active"] for node in self.row(wwid)["nodes"].values()}, {4})
         self.tell("during", "allowed, aliased, taken back: one reconfigure a change on each node, the node's own words kept and reported")
+
+    def remake_map(self, wwid):
+        """As a boot does."""
+        self.must(1, f"udevadm settle; multipath -R 5 -f {wwid} && multipathd add map {wwid} && udevadm settle", timeout=120)
+
+    def test_partitions_get_their_devices_after_lun_allow(self):
+        number, wwid = self.new_lun()
+        lun, rule = san.device(number), "/etc/udev/rules.d/60-kpartx.rules"
+        self.addCleanup(self.must, 1, f"ln -sf /dev/null {rule}; udevadm control -R; udevadm settle; kpartx -ds -p -part {lun}")
+        table = bytes(446) + struct.pack("<4xB3xII", 0x83, 2048, 8192) + bytes(48) + b"\x55\xaa"
+        self.must(1, f"dd of={lun} conv=fsync status=none && rm {rule} && udevadm control -R", stdin=table)
+        for allowed in san.wwid(1), wwid:
+            self.addCleanup(self.on, 1, f"pvesm lun disallow {allowed}")
+            self.must(1, f"pvesm lun allow {allowed}")
+            self.remake_map(wwid)
+            wait_until(lambda: self.on(1, f"test -b {lun}-part1")[0] == 0, f"the partition, with {allowed} allowed", 60, 0.5)
 
     def test_a_default_of_fail_does_not_reach_an_allowed_lun(self):
         """multipathd's built-in entry for this array overrules the default, and queues forever."""

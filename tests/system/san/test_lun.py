@@ -319,6 +319,12 @@ class Config(DaemonTest):
         self.d = self.start_daemon()
         wait_until(lambda: self.conf() == new, "the new drop-in, without any request")
 
+    def test_partitions_are_skipped_only_on_request(self):
+        self.write("multipath.cfg", "wwid: 3600a\n\tskip-kpartx yes\n")
+        self.d.pvesm("lun", "allow", "3600b")
+        self.assertEqual(re.findall(r'(\S+)\s+skip_kpartx', self.conf()), ['"3600a"'])
+        self.assert_start_replaces(self.conf().replace("defaults {\n", 'defaults {\n        skip_kpartx "yes"\n'))
+
     def test_packaged_defaults_are_not_manual_settings(self):
         self.write_conf("multipath.conf", "# brought by the package\ndefaults {\n    user_friendly_names yes\n}\n")
         self.write("multipath.cfg", "wwid: 3600a\n")
