@@ -157,10 +157,8 @@ int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_e
         r = check_size("size", bytes, RESIZE_UNIT, err);
         if (r < 0)
                 return r;
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_CHANGE | (is_control ? 0 : FILESTORE_DATA), err);
-        if (r < 0)
-                return r;
-        r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_CHANGE | (is_control ? 0 : FILESTORE_DATA), rel,
+                               err);
         if (r < 0)
                 return r;
         r = virtual_size(fs, vol, rel, format, &old, err);

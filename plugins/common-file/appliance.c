@@ -43,9 +43,7 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
         if (!is_archive && strcmp(vol->format, "ovf") != 0)
                 return error_set_param(err, -EINVAL, "volume", "\"%s\" is no appliance: name an .ova or .ovf file",
                                        vol->volname);
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r < 0)
                 return r;
         fd = tree_local_openat(fs->data, rel, O_RDONLY | O_NONBLOCK, 0);

@@ -218,9 +218,11 @@ static int take_step(FileStore *fs, STORAGED_VOL, const LiveChain *c, const stru
 
 static int begin(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
 {
+        char rel[TREE_PATH_MAX];
+
         if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" has no chain: only qcow2 images do", vol->volname);
-        return store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        return store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 }
 
 static int need_chains(const FileStore *fs, struct storaged_error *err)

@@ -56,9 +56,7 @@ int filestore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
                 return error_set(err, -EOPNOTSUPP,
                                  "volume \"%s\": only templates (base-…) in raw, qcow2 or vmdk format can be cloned",
                                  vol->volname);
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r < 0)
                 return r;
         r = fs->data->ops->stat(fs->data, rel, &attr);
@@ -167,9 +165,7 @@ int filestore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGE
                 return error_set(err, vol->is_base ? -EEXIST : -EOPNOTSUPP, "volume \"%s\" %s", vol->volname,
                                  vol->is_base ? "is already a template"
                                               : "is not a guest image and can't become a template");
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r == 0)
                 r = base_file(vol, file, err);
         if (r == 0)

@@ -152,9 +152,7 @@ int filestore_export_stream(void *self, STORAGED_VOL, const char *stream_format,
                 return error_set_param(err, -EOPNOTSUPP, "format", "volume \"%s\" cannot be exported as %.32s%s",
                                        vol->volname, stream_format,
                                        with_snapshots ? " with snapshots" : " without snapshots");
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r < 0)
                 return r;
         r = fs->data->ops->stat(fs->data, rel, &attr);

@@ -67,11 +67,8 @@ int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *use
 {
         FileStore *fs = self;
         char rel[TREE_PATH_MAX];
-        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 
-        if (r < 0)
-                return r;
-        r = layout_path(fs, vol, rel, err);
         if (r < 0)
                 return r;
         r = holders_query(fs, rel);
@@ -113,17 +110,16 @@ int filestore_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t
         return 0;
 }
 
-/* A file needs no activation: only check that it exists. The core's lease makes it exclusive. */
+/* A file needs no activation: only look it up afresh. The core's lease makes it exclusive. */
 int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
 {
         FileStore *fs = self;
         char rel[TREE_PATH_MAX];
         TreeAttr attr;
-        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 
-        if (r < 0)
-                return r;
-        r = snap && fs->has_chain ? chain_path(fs, vol, snap, rel, err) : layout_path(fs, vol, rel, err);
+        if (r == 0 && snap && fs->has_chain)
+                r = chain_path(fs, vol, snap, rel, err);
         if (r < 0)
                 return r;
         if (!snap && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE)

@@ -50,15 +50,12 @@ static int find_archive(FileStore *fs, STORAGED_VOL, const char *what, char rel[
                         struct storaged_error *err)
 {
         TreeAttr attr;
-        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_CHANGE, err);
+        int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_CHANGE, rel, err);
 
         if (r < 0)
                 return r;
         if (vol->content != STORAGED_CONTENT_BACKUP)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\": only backups can %s", vol->volname, what);
-        r = layout_path(fs, vol, rel, err);
-        if (r < 0)
-                return r;
         r = fs->control->ops->stat(fs->control, rel, &attr);
         return r < 0 ? store_fail_volume(fs, err, r, "find", vol, rel) : 0;
 }

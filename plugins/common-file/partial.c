@@ -157,9 +157,7 @@ int filestore_partial(void *self, const struct storaged_partial_spec *spec, int 
         int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
 
         if (r == 0)
-                r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, &vol, rel, err);
+                r = store_reach_volume(fs, &vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r == 0)
                 r = str_printf(&partial, "%s/" PREFIX "%s", layout_dir(fs, spec->content), spec->key);
         if (r < 0)

@@ -121,11 +121,8 @@ int filestore_free(void *self, STORAGED_VOL, struct storaged_error *err)
         FileStore *fs = self;
         char rel[TREE_PATH_MAX];
         TreeAttr attr, side;
-        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_CHANGE, err);
+        int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_CHANGE, rel, err);
 
-        if (r < 0)
-                return r;
-        r = layout_path(fs, vol, rel, err);
         if (r < 0)
                 return r;
         r = fs->control->ops->stat(fs->control, rel, &attr);

@@ -83,9 +83,7 @@ int filestore_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
         if (!layout_is_image(vol))
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is not a guest image and can't be renamed",
                                  vol->volname);
-        r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_CHANGE, err);
-        if (r == 0)
-                r = layout_path(fs, vol, rel, err);
+        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_CHANGE, rel, err);
         if (r < 0)
                 return r;
         r = fs->control->ops->stat(fs->control, rel, &attr);

@@ -295,7 +295,7 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
         char rel[TREE_PATH_MAX];
         TreeAttr attr, side;
         bool has_notes, is_protected;
-        int r = store_reach(fs, FILESTORE_CONTROL, err);
+        int r = store_reach_volume(fs, vol, FILESTORE_CONTROL, rel, err);
 
         if (r < 0)
                 return r;
@@ -311,9 +311,6 @@ int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userda
                                          fs->kind->type, fs->storage, vol->volname);
                 return r;
         }
-        r = layout_path(fs, vol, rel, err);
-        if (r < 0)
-                return r;
         r = fs->control->ops->stat(fs->control, rel, &attr);
         if (r < 0)
                 return store_fail_volume(fs, err, r, "find", vol, rel);

@@ -32,6 +32,7 @@ static int check_name(const char *snap, struct storaged_error *err)
 /* The beginning of all four operations. */
 static int begin(FileStore *fs, STORAGED_VOL, const char *snap, unsigned planes, Chain *ret, struct storaged_error *err)
 {
+        char rel[TREE_PATH_MAX];
         int r;
 
         if (!layout_is_image(vol) || strcmp(vol->format, "qcow2") != 0)
@@ -40,7 +41,7 @@ static int begin(FileStore *fs, STORAGED_VOL, const char *snap, unsigned planes,
                                  vol->volname, vol->format, fs->kind->type);
         r = snap ? check_name(snap, err) : 0;
         if (r == 0)
-                r = store_reach(fs, planes, err);
+                r = store_reach_volume(fs, vol, planes, rel, err);
         if (r == 0 && snap)
                 r = chain_settle_rename(fs, vol, err);
         return r < 0 ? r : chain_read(fs, vol, ret, err);

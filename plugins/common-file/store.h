@@ -64,6 +64,12 @@ bool store_is_tmp(const char *name);
 /* Whether `name` is a temporary without a running process of this node; *ret_is_ours: it was made on this node. */
 bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours);
 
+/* --- reach.c */
+
+/* store_reach() for an operation on a volume. `ret` gets its path, which then leads to the same file on all nodes. */
+int store_reach_volume(FileStore *fs, STORAGED_VOL, unsigned planes, char ret[static TREE_PATH_MAX],
+                       struct storaged_error *err);
+
 /* --- leftovers.c */
 
 /* Removes all such files of this node, and undoes unfinished chain snapshots. */

@@ -159,9 +159,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
 
         if (r == 0)
-                r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r == 0)
-                r = layout_path(fs, &vol, rel, err);
+                r = store_reach_volume(fs, &vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
         if (r == 0)
                 r = store_tmp_name(fs, rel, tmp.rel, err);
         if (r < 0)

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/str.h"
+
 #define SMALL_DIR_MAX 200u /* entries */
 
 static void attr_from_statx(const struct statx *x, TreeAttr *ret)
@@ -120,4 +122,42 @@ int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, vo
                         break;
         }
         return r;
+}
+
+/* Without the times, because NFS would first write back what a guest has cached. */
+static int ask_server(int dir, const char *name)
+{
+        const int flags = AT_STATX_FORCE_SYNC | AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW;
+        struct statx x;
+
+        return statx(dir, name, flags, STATX_MODE | STATX_NLINK, &x) < 0 && errno != ENOENT ? -errno : 0;
+}
+
+/*
+ * The NFS client trusts a name until it notices that its directory has changed. Even then, open(2) on NFSv4.1 takes
+ * the file that it knows by that name; only a lookup replaces it.
+ */
+int tree_local_refresh(Tree *t, const char *path)
+{
+        AUTO(tree_local_dir_close) LocalDir d = { .fd = -EBADF };
+        AUTO(closep) int dir = -EBADF;
+        const char *file = basename(path), *name;
+        int r = 0;
+
+        for (const char *end = path; end; end = strchr(end + 1, '/')) {
+                AUTO(freep) char *above = strndup(path, (size_t) (end - path));
+
+                closep(&dir);
+                dir = above ? tree_local_openat(t, above, O_PATH | O_DIRECTORY, 0) : -ENOMEM;
+                r = dir < 0 ? dir : ask_server(dir, "");
+                if (r < 0)
+                        return tree_is_no_directory(r) ? 0 : r;
+        }
+        if (tree_local_is_local_fs(dir))
+                return 0;
+        r = ask_server(dir, file) ?: tree_local_dir_open(&d, t, dir, "");
+        while (r >= 0 && (r = tree_local_dir_next(&d, &name, NULL)) > 0)
+                if (str_ends_with(name, file) && !str_eq(name, file))
+                        r = ask_server(dir, name);
+        return r == -EACCES ? 0 : r; /* a guest can use a directory that root may not list */
 }

@@ -134,6 +134,11 @@ int tree_local_new(const char *root, Tree **ret);
 int tree_local_follow(Tree *t, const char *const *dirs, size_t n);
 /* What the link `path` leads to, if an administrator has made it. Else, and for other trees, -ELOOP. */
 int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret);
+/*
+ * On a shared file system, makes the kernel ask the server again for each directory on the way to `path`, and for the
+ * files in the last one whose names end in that of `path`. What is missing is skipped.
+ */
+int tree_local_refresh(Tree *t, const char *path);
 TreeSpace tree_local_space_of(const struct statvfs *v);
 /* The descriptor of the root, borrowed. */
 int tree_local_root_fd(Tree *t);

@@ -242,6 +242,36 @@ def root_squash():
     assert r.returncode and "root_squash" in r.stderr, r.stderr
 
 
+def names_that_another_client_has_changed():
+    """The storage `there` changes the files behind the back of the mount, as another node would."""
+    chain, name = ("--snapshot-as-volume-chain", "1", "--content", "images"), "100/vm-100-disk-0.qcow2"
+    for kind, version in ("nfs", "3"), ("nfs", "4.2"), ("dir", "4.1"):
+        here, there = f"here{version}", f"there{version}"
+        os.makedirs(f"/mnt/{here}")
+        pvesm("add", "dir", there, "--path", f"/tmp/{there}", *chain)
+        pvesm("alloc", there, "100", "", "1M", "--format", "qcow2")
+        run("mount", "-t", "nfs", "-o", f"vers={version},nolock,actimeo=600,nosharecache", f"127.0.0.1:/tmp/{there}", f"/mnt/{here}")
+        pvesm("add", kind, here, "--path", f"/mnt/{here}", *chain, *(("--server", "127.0.0.1", "--export", f"/tmp/{there}") if kind == "nfs" else ()))
+
+        def guest(command, storage=here):
+            pvesm("activate", f"{storage}:{name}")
+            run("qemu-io", "-t", "none", "-c", command + " 0 4k", f"/mnt/{storage}/images/{name}")
+            pvesm("deactivate", f"{storage}:{name}")
+
+        guest("write -P 1")
+        pvesm("snapshot", "add", f"{there}:{name}", "one")
+        guest("write -P 2")
+        pvesm("snapshot", "add", f"{there}:{name}", "two")
+        run("qemu-io", "-c", "write -P 3 0 4k", f"/tmp/{there}/images/{name}")
+        pvesm("snapshot", "add", f"{here}:{name}", "three")
+        for byte, snapshot in (3, "three"), (2, "two"), (1, "one"):
+            pvesm("snapshot", "rollback", f"{there}:{name}", snapshot)
+            guest(f"read -P {byte}")
+            pvesm("snapshot", "remove", f"{there}:{name}", snapshot)
+        pvesm("remove", here)
+        pvesm("remove", there)
+
+
 def a_full_export():
     export_new("small", 35, size="1M")
     add_v3("small")
@@ -276,7 +306,7 @@ os.environ["STORAGED_ROOT"] = ROOT
 daemon = Daemon()
 for case in (a_file_system_below_the_export, a_server_with_two_addresses, options_that_are_not_in_effect, an_automount,
              an_automount_that_fails, a_directory_of_another_user, a_stale_mount, an_export_that_turns_read_only, a_busy_mount,
-             root_squash, a_full_export):
+             root_squash, names_that_another_client_has_changed, a_full_export):
     begun = time.monotonic()
     try:
         case()
