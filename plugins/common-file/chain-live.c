@@ -19,7 +19,7 @@
 static int image_path(FileStore *fs, STORAGED_VOL, const char *name, char ret[static TREE_PATH_MAX],
                       struct storaged_error *err)
 {
-        return chain_is_top(name) ? layout_path(fs, vol, ret, err) : chain_path(fs, vol, name, ret, err);
+        return chain_is_top(name) ? layout_path(fs, vol, ret, err) : chain_reach(fs, vol, name, ret, err);
 }
 
 /* --- what there is */

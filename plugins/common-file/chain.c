@@ -46,6 +46,12 @@ int chain_path(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TR
         return r < 0 ? r : layout_image_path(fs, vol->vmid, file, ret, err);
 }
 
+int chain_reach(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TREE_PATH_MAX],
+                struct storaged_error *err)
+{
+        return chain_path(fs, vol, snap, ret, err) ?: store_check_spelling(fs, fs->data, ret, "snapshot", snap, err);
+}
+
 bool chain_snap_name(STORAGED_VOL, const char *file, char ret[static TREE_NAME_MAX])
 {
         size_t n = strlen(file), n_vol = strlen(vol->name);
@@ -422,7 +428,7 @@ int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct st
         int r = snap_file(vol, snap, file, err);
 
         if (r == 0)
-                r = layout_image_path(fs, vol->vmid, file, rel, err);
+                r = chain_reach(fs, vol, snap, rel, err);
         if (r == 0)
                 r = layout_image_path(fs, vol->vmid, NULL, dir, err);
         if (r < 0)

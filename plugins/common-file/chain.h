@@ -37,6 +37,9 @@ const char *chain_backing(const FileStore *fs, uint32_t vmid, const ImageInfo *i
 /* Computes the path of a snapshot's file. */
 int chain_path(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TREE_PATH_MAX],
                struct storaged_error *err);
+/* The same for a file that is going to be used: -ENOENT if the path leads to that of another snapshot. */
+int chain_reach(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TREE_PATH_MAX],
+                struct storaged_error *err);
 
 int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);
 int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);

@@ -69,6 +69,9 @@ bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours)
 /* store_reach() for an operation on a volume. `ret` gets its path, which then leads to the same file on all nodes. */
 int store_reach_volume(FileStore *fs, STORAGED_VOL, unsigned planes, char ret[static TREE_PATH_MAX],
                        struct storaged_error *err);
+/* -ENOENT if `rel` leads to a file of another name. `kind` is "volume" or "snapshot", and `name` the name of that. */
+int store_check_spelling(FileStore *fs, Tree *tree, const char *rel, const char *kind, const char *name,
+                         struct storaged_error *err);
 
 /* --- leftovers.c */
 

@@ -5,6 +5,7 @@
  */
 #include "common-tree/tree.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -42,6 +43,30 @@ int tree_list_many(Tree *t, TreeMany *many)
                         return r;
         }
         return 0;
+}
+
+static int has_name(void *wanted, const char *name, const TreeAttr *attr)
+{
+        (void) attr;
+        return strcmp(name, wanted) == 0;
+}
+
+/* A directory may be large, so it is read only if the name also exists in the opposite case. */
+int tree_is_misspelled(Tree *t, const char *path)
+{
+        char other[TREE_PATH_MAX], *name = basename(path);
+        int n_dir = (int) (name - path), r;
+        TreeAttr attr;
+
+        (void) snprintf(other, sizeof(other), "%s", path);
+        for (unsigned char *p = (unsigned char *) other + n_dir; *p; p++)
+                *p = (unsigned char) (islower(*p) ? toupper(*p) : tolower(*p));
+        r = t->ops->stat(t, other, &attr) ?: t->ops->stat(t, path, &attr);
+        if (r < 0)
+                return tree_is_no_directory(r) ? 0 : r;
+        other[n_dir > 0 ? n_dir - 1 : 0] = '\0';
+        r = t->ops->list(t, other, TREE_NAMES_ONLY, has_name, name);
+        return r < 0 ? r : r == 0;
 }
 
 int tree_read_file(Tree *t, const char *path, size_t max, char **ret, size_t *ret_n)

@@ -38,8 +38,8 @@ class Alone(CifsCase):
 
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.library_for_guests, self.kerberos,
-                   self.replaced_directory, self.chains, self.open_files_are_replaced, self.interrupted_replacements, self.owner_of_files,
-                   self.interrupted_mount, self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
+                   self.replaced_directory, self.chains, self.open_files_are_replaced, self.names_in_another_case, self.interrupted_replacements,
+                   self.owner_of_files, self.interrupted_mount, self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
                    self.contract_suite)
 
     def scan(self):
@@ -116,6 +116,17 @@ class Alone(CifsCase):
         iso = f"{PATH}/template/iso/a.iso"
         self.sh(f"echo old > {iso}; echo new > /run/a.iso; pvesm upload nas /run/a.iso --content iso 3< {iso}")
         self.assertEqual(self.sh(f"cat {iso}"), "new")
+
+    def names_in_another_case(self):
+        other = CHAIN.replace("disk", "Disk")
+        for words in f"snapshot remove {CHAIN} One", f"snapshot rollback {CHAIN} ONE", f"export {CHAIN} raw+size /run/one --snapshot onE":
+            self.refused(f"pvesm {words}", "has no snapshot")
+        self.refused(f"pvesm snapshot add {CHAIN} One", "exists")
+        self.sh("echo other > /run/A.iso")
+        for words in (f"free {other}", f"activate {other}", f"resize {other} 8M", f"snapshot remove {other} one", f"rename {other} --vmid 201",
+                      "free nas:iso/A.iso", "upload nas /run/A.iso --content iso"):
+            self.refused(f"pvesm {words}", "has no volume .* differs only in case")
+        self.sh(f"qemu-io -c 'read -P 1 0 4k' {IMAGE}; grep new {PATH}/template/iso/a.iso")
 
     def interrupted_replacements(self):
         for step in f"add {CHAIN} two", f"rollback {CHAIN} two", f"remove {CHAIN} one":
