@@ -373,12 +373,15 @@ static int check_use(void *userdata, const char *name, const TreeAttr *attr)
         Use *u = userdata;
         char rel[TREE_PATH_MAX];
         ImageInfo info;
+        int r;
 
-        if (attr->type != TREE_FILE || layout_image_path(u->fs, u->vmid, name, rel, NULL) < 0 ||
-            image_read(u->fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0 || !strstr(info.backing, u->file))
+        if (attr->type != TREE_FILE || layout_image_path(u->fs, u->vmid, name, rel, NULL) < 0)
                 return 0;
-        u->is_used = true;
-        return 1;
+        r = image_read(u->fs->control, rel, STORAGED_FORMAT_QCOW2, &info);
+        if (r < 0)
+                return r == -EBADMSG || r == -ENOENT || layout_image_format(name) == STORAGED_FORMAT_RAW ? 0 : r;
+        u->is_used = strstr(info.backing, u->file);
+        return u->is_used;
 }
 
 typedef struct Twin {
@@ -438,7 +441,7 @@ int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct st
                                        snap);
         r = fs->control->ops->list(fs->control, dir, 0, check_use, &use);
         if (r < 0)
-                return store_fail(fs, err, r, "list", dir);
+                return store_fail(fs, err, r, "read all images in", dir);
         if (use.is_used)
                 return error_set_param(err, -ENOENT, "snapshot",
                                        "volume \"%s\" has no snapshot \"%s\": %s belongs to another volume",

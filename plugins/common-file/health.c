@@ -15,6 +15,7 @@
 #define CODE_STALE "STALE_TEMPORARY"
 #define CODE_FOREIGN "FOREIGN_TEMPORARY"
 #define CODE_INVALID "IMAGE_HEADER_INVALID"
+#define CODE_UNREADABLE "IMAGE_UNREADABLE"
 #define CODE_BASE "BASE_MISSING"
 #define CODE_LINK "LINK_NOT_FOLLOWED"
 #define CODE_UPLOAD "UPLOAD_UNFINISHED"
@@ -83,6 +84,20 @@ static int tell_image(void *userdata, const ListedImage *image)
         char summary[TREE_PATH_MAX + 256], rel[TREE_PATH_MAX];
         TreeAttr attr;
 
+        if (image->read_error) {
+                bool is_denied = image->read_error == -EACCES || image->read_error == -EPERM;
+
+                (void) snprintf(summary, sizeof(summary), "volume \"%u/%s\" can't be read: %s", image->vmid,
+                                image->file, strerror(-image->read_error));
+                return c->fn(c->userdata,
+                             &(struct storaged_finding) {
+                                     .size = sizeof(struct storaged_finding),
+                                     .code = CODE_UNREADABLE,
+                                     .severity = is_denied ? "warning" : "error",
+                                     .summary = summary,
+                                     .action = is_denied ? LISTING_READ_REMEDY : "check its disk or its server",
+                             });
+        }
         if (!image->is_valid && is_flat_extent(image))
                 return 0;
         if (!image->is_valid) {

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
 
@@ -24,8 +25,8 @@ typedef struct Walk {
         struct storaged_error *err;
 } Walk;
 
-/* The template below a chain of snapshot files, copied to `buf`; false: none. */
-static bool find_chain_base(FileStore *fs, uint32_t vmid, const char *backing, char buf[static IMAGE_BACKING_MAX])
+/* The template below a chain of snapshot files, copied to `buf`: 1; 0: none; or -errno. */
+static int find_chain_base(FileStore *fs, uint32_t vmid, const char *backing, char buf[static IMAGE_BACKING_MAX])
 {
         const ImageRecord *rec;
         char rel[TREE_PATH_MAX];
@@ -33,14 +34,17 @@ static bool find_chain_base(FileStore *fs, uint32_t vmid, const char *backing, c
 
         (void) snprintf(buf, IMAGE_BACKING_MAX, "%s", backing);
         for (unsigned i = 0; i < CHAIN_DEPTH_MAX && layout_is_snapshot_file(buf); i++) {
-                if (layout_image_path(fs, vmid, buf, rel, NULL) < 0 ||
-                    fs->control->ops->stat(fs->control, rel, &attr) < 0 || attr.type != TREE_FILE ||
-                    image_cache_get(fs->cache, fs->control, rel, STORAGED_FORMAT_QCOW2, &attr, &rec) < 0 ||
-                    !rec->backing)
-                        return false;
+                int r = layout_image_path(fs, vmid, buf, rel, NULL) ?: fs->control->ops->stat(fs->control, rel, &attr);
+
+                if (r == 0)
+                        r = attr.type == TREE_FILE
+                                    ? image_cache_get(fs->cache, fs->control, rel, STORAGED_FORMAT_QCOW2, &attr, &rec)
+                                    : -ENOENT;
+                if (r != 0 || !rec->backing)
+                        return r == -ENOENT ? 0 : r;
                 (void) snprintf(buf, IMAGE_BACKING_MAX, "%s", rec->backing);
         }
-        return true;
+        return 1;
 }
 
 static int walk_header(Walk *w, const char *file, const TreeAttr *attr, ListedImage *image)
@@ -56,7 +60,7 @@ static int walk_header(Walk *w, const char *file, const TreeAttr *attr, ListedIm
                 return 0;
         if (r == -ENOMEM || r == -ETIMEDOUT)
                 return store_fail(w->fs, w->err, r, "read", rel);
-        /* any other error concerns this file alone, which is listed as "invalid" */
+        image->read_error = r; /* it concerns this file alone */
         image->is_valid = r == 0 && rec->is_valid;
         image->bytes = image->is_valid ? rec->bytes : STORAGED_SIZE_UNKNOWN;
         image->n_snapshots = image->is_valid ? rec->n_snapshots : 0;
@@ -65,7 +69,10 @@ static int walk_header(Walk *w, const char *file, const TreeAttr *attr, ListedIm
                                 rec->backing); /* the next call of image_cache_get() may move the record */
                 /* cppcheck-suppress autoVariables ; only the callback below reads it */
                 image->backing = backing;
-                if (find_chain_base(w->fs, w->vmid, backing, base_buf))
+                r = find_chain_base(w->fs, w->vmid, backing, base_buf);
+                if (r < 0)
+                        image->read_error = r;
+                if (r > 0)
                         (void) layout_parse_base(base_buf, &image->basevmid, &image->base);
         }
         return w->fn(w->userdata, image);
@@ -217,17 +224,20 @@ typedef struct CloneSearch {
         const char *base;
         char path[TREE_PATH_MAX]; /* of the template, as in clones that were created by hand */
         char *ret;
+        int read_error; /* of `ret`, which is then not known to be a clone */
 } CloneSearch;
 
 static int match_clone(void *userdata, const ListedImage *image)
 {
         CloneSearch *s = userdata;
+        bool is_clone =
+                (image->basevmid == s->basevmid && str_eq(image->base, s->base)) || str_eq(image->backing, s->path);
 
-        if ((image->basevmid != s->basevmid || strcmp(image->base, s->base) != 0) &&
-            (!image->backing || strcmp(image->backing, s->path) != 0))
+        if (!is_clone && !image->read_error)
                 return 0;
+        s->read_error = image->read_error;
         (void) layout_volname(image->basevmid, image->base, image->vmid, image->file, s->ret, NULL);
-        return 1;
+        return is_clone;
 }
 
 int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char ret[static STORAGED_VOLNAME_MAX],
@@ -242,5 +252,10 @@ int listing_find_clone(FileStore *fs, uint32_t basevmid, const char *base, char 
                 r = store_absolute(fs, rel, s.path, err);
         if (r == 0)
                 r = listing_images(fs, 0, match_clone, &s, err);
+        if (r == 0 && s.read_error)
+                return error_set(err, -EBUSY,
+                                 "volume \"%u/%s\" may be the template of \"%s\", which can't be read "
+                                 "(%s): " LISTING_READ_REMEDY,
+                                 basevmid, base, ret, strerror(-s.read_error));
         return r < 0 ? r : 0;
 }

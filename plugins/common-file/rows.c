@@ -66,7 +66,7 @@ static int give_image(void *userdata, const ListedImage *image)
                 .size = sizeof(row),
                 .content = is_container(rows->filter, image->vmid) ? STORAGED_CONTENT_ROOTDIR : STORAGED_CONTENT_IMAGES,
                 .volname = volname,
-                .format = image->is_valid ? layout_format_name(image->format) : "invalid",
+                .format = image->is_valid || image->read_error ? layout_format_name(image->format) : "invalid",
                 .parent = parent_name(image, parent),
                 .bytes = image->bytes,
                 .used_bytes = image->format == STORAGED_FORMAT_SUBVOL ? 0 : image->attr->used_bytes,

@@ -5,6 +5,9 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
+#include <sys/fsuid.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
 #include "base/fs.h"
@@ -28,6 +31,23 @@ static int add_name(void *userdata, const char *name)
         return strlist_adds(userdata, name);
 }
 
+/* With root_squash, an NFS server may let only QEMU's user read its disks. */
+static int open_image(const char *path, const struct stat *st)
+{
+        const int flags = O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+        int fd = open(path, flags), error = errno;
+
+        if (fd < 0 && error == EACCES) {
+                (void) setfsgid(st->st_gid);
+                (void) setfsuid(st->st_uid);
+                fd = open(path, flags);
+                (void) setfsuid(geteuid());
+                (void) setfsgid(getegid());
+                (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of user has cleared it */
+        }
+        return fd < 0 ? -error : fd;
+}
+
 /* Without a format, QEMU guesses it from the content. Devices are left alone: an open one can't be deactivated. */
 static int read_header(const char *path, const char *format, ImageInfo *ret, StrList *data_files)
 {
@@ -37,9 +57,9 @@ static int read_header(const char *path, const char *format, ImageInfo *ret, Str
 
         if (str_eq(format, "raw") || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
                 return -EINVAL;
-        fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+        fd = open_image(path, &st);
         if (fd < 0)
-                return -errno;
+                return fd;
         if (image_qcow2_read(read_at, &fd, ret) >= 0)
                 return ret->data_file[0] ? add_name(data_files, ret->data_file) : 0;
         r = image_vmdk_read(read_at, &fd, ret);

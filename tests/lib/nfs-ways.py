@@ -272,6 +272,41 @@ def names_that_another_client_has_changed():
         pvesm("remove", there)
 
 
+def images_that_root_cannot_read():
+    export_new("own", 36, EXPORT.replace("no_root_squash", "root_squash"))
+    run("chown", "nobody", "/tmp/own")
+    pvesm("add", "nfs", "own", "--server", "127.0.0.1", "--export", "/tmp/own", "--path", "/mnt/own", "--options", "vers=3,nolock,noac",
+          "--snapshot-as-volume-chain", "1")
+    base, clone, plain = "own:100/base-100-disk-0.qcow2", "own:101/vm-101-disk-0.qcow2", "own:102/vm-102-disk-0.qcow2"
+    for vmid in "100", "102":
+        pvesm("alloc", "own", vmid, "", "1M", "--format", "qcow2")
+    pvesm("template", "own:100/vm-100-disk-0.qcow2")
+    pvesm("clone", base, "101")
+    pvesm("snapshot", "add", clone, "one")
+
+    def give_to_qemu(file):
+        os.chown("/tmp/own/images/" + file, 64055, 64055)
+        os.chmod("/tmp/own/images/" + file, 0o640)
+
+    def refused(text, *argv):
+        r = pvesm(*argv, check=False)
+        assert r.returncode and text in r.stderr, r
+
+    for file in "101/snap-one-vm-101-disk-0.qcow2", "101/vm-101-disk-0.qcow2":
+        give_to_qemu(file)
+        refused('may be the template of "101/', "free", base)
+        refused('may be the template of "101/', "rename", base, "--vmid", "200")
+    refused("", "move", clone, "squash")
+    assert "invalid" not in pvesm("list", "own").stdout
+    health = pvesm("health", "own", "--output-format", "json", check=False).stdout
+    assert "IMAGE_UNREADABLE" in health and "restore" not in health, health
+    run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", "vm-102-disk-0.qcow2", "/tmp/own/images/102/top.qcow2")
+    give_to_qemu("102/top.qcow2")
+    refused("is built on", "free", plain)
+    os.unlink("/tmp/own/images/102/top.qcow2")
+    pvesm("free", plain)
+
+
 def a_full_export():
     export_new("small", 35, size="1M")
     add_v3("small")
@@ -306,7 +341,7 @@ os.environ["STORAGED_ROOT"] = ROOT
 daemon = Daemon()
 for case in (a_file_system_below_the_export, a_server_with_two_addresses, options_that_are_not_in_effect, an_automount,
              an_automount_that_fails, a_directory_of_another_user, a_stale_mount, an_export_that_turns_read_only, a_busy_mount,
-             root_squash, names_that_another_client_has_changed, a_full_export):
+             root_squash, names_that_another_client_has_changed, images_that_root_cannot_read, a_full_export):
     begun = time.monotonic()
     try:
         case()
