@@ -204,7 +204,14 @@ bool need_is_on_snapshot_of(const Need *n, const char *volid)
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (is_snapshot_of(n->aliases.items[i], volid))
                         return true;
-        return n->volid && !n->is_drive && is_snapshot_of(n->volid, volid);
+        return n->volid && is_snapshot_of(n->volid, volid);
+}
+
+bool need_is_snapshot_as_drive(const Need *n)
+{
+        const char *name = volid_get_file_name(n->volid ?: "");
+
+        return n->is_drive && (str_skip(name, "snap-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
 }
 
 bool need_is_current(const Need *n)

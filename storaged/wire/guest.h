@@ -10,6 +10,9 @@
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 #define GUEST_LINKED "it is a symbolic link: give the guest the file itself"
 #define GUEST_SAVED "its saved state refers to the volume: start the guest first"
+#define GUEST_LEAVE_SNAPSHOT                                                                                   \
+        "stop the guest, and give it the volume itself again; before it starts, roll the volume back to that " \
+        "snapshot, which has its newest data"
 
 enum guest_owner {
         GUEST_QEMU,
@@ -121,6 +124,8 @@ bool need_has_id(const Need *n, const char *volid);
 bool need_is_on(const Need *n, const char *volid);
 /* Whether it is one of the snapshot files that are deleted with the volume. */
 bool need_is_on_snapshot_of(const Need *n, const char *volid);
+/* Whether the guest has a snapshot's file in place of a volume, as after `virsh blockcommit` without --shallow. */
+bool need_is_snapshot_as_drive(const Need *n);
 /* Whether the guest would use it if it ran: unlike an unused disk, or one that only a snapshot has. */
 bool need_is_current(const Need *n);
 /* Whether the guest uses it now, or may do so because it has a <vmid>.conf on a node that was not asked. */

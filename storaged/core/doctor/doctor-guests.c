@@ -95,6 +95,16 @@ static void check_writable(Round *round, const Guest *g, const Need *n)
                    "guest %s can't start: '%s' (%s) is a template, which can't be written", g->id, n->volid, n->slot);
 }
 
+/* Proxmox VE locks a guest while it renames the layers below it. */
+static void check_snapshot(Round *round, const Guest *g, const Need *n)
+{
+        if (!need_is_drive(n) || n->is_readonly || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
+                   "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
+}
+
 static void check_held(Round *round, const Guest *g, const Need *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -137,6 +147,10 @@ void check_guests(Doctor *d)
                 GUEST_EACH_NEED (n, g) {
                         if (!n->volid)
                                 continue;
+                        if (need_is_snapshot_as_drive(n)) {
+                                check_snapshot(&round, g, n);
+                                continue;
+                        }
                         check_exists(&round, g, n);
                         check_writable(&round, g, n);
                         check_held(&round, g, n);

@@ -120,6 +120,19 @@ static enum guard_verdict judge_other(const Guest *g, const Need *n, const char 
         return GUARD_REFUSE;
 }
 
+/* Once a snapshot is written to, the layers above it are outdated: a copy or a merge would mix old and new data. */
+static enum guard_verdict judge_snapshot_as_drive(const Guest *g, const Need *n, const char *volid,
+                                                  enum guard_intent intent, struct storaged_error *err)
+{
+        AUTO(freep) char *why = NULL;
+
+        if (n->is_readonly && intent < GUARD_FREE)
+                return GUARD_PASS;
+        (void) str_printf(&why, "its disk is the snapshot %s; %s", volid_get_file_name(n->volid),
+                          n->is_readonly ? "detach that first" : GUEST_LEAVE_SNAPSHOT);
+        return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
+}
+
 static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
                                      struct storaged_error *err)
 {
@@ -128,6 +141,8 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
 
         if (g->owner == GUEST_NONE)
                 return judge_other(g, n, volid, intent, err);
+        if (need_is_snapshot_as_drive(n) && intent != GUARD_RELEASE)
+                return judge_snapshot_as_drive(g, n, volid, intent, err);
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
@@ -167,7 +182,8 @@ enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_int
         enum guard_verdict verdict = first ? judge_need(g, first, volid, intent, err) : GUARD_PASS;
 
         GUEST_EACH_NEED (n, g) {
-                enum guard_verdict other = verdict < GUARD_REFUSE && n != first && need_is_on(n, volid)
+                bool is_on = need_is_on(n, volid) || (n->is_drive && need_is_on_snapshot_of(n, volid));
+                enum guard_verdict other = verdict < GUARD_REFUSE && n != first && is_on
                                                    ? judge_need(g, n, volid, intent, err)
                                                    : GUARD_PASS;
 
@@ -230,6 +246,8 @@ int guard_check_chain(const Inventory *v, const char *volid, const char *deleted
                                 why = "its definition would still list the old layers: remove the disk's "
                                       "<backingStore> "
                                       "with `virsh edit` first";
+                        else if (deleted && need_is_on(n, deleted) && n->is_drive)
+                                why = "that snapshot is its disk: detach it first";
                         else if (deleted && need_is_on(n, deleted) && enters_chain(g, n, volid))
                                 why = why_it_must_stay(n);
                         if (why) {

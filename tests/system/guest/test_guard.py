@@ -275,6 +275,26 @@ class OneNode(Refusals, DaemonTest):
     def findings(self):
         return [(r["code"], r["severity"], r["summary"]) for r in self.d.get("/nodes/n1/doctor") if r["check"] == "guests"]
 
+    def test_a_guest_on_the_file_of_a_snapshot_keeps_it(self):
+        self.d.add_dir("chain", snapshot_as_volume_chain=1)
+        volid = self.d.alloc("chain", 101, format="qcow2")
+        for name in "before", "newer":
+            self.d.pvesm("snapshot", volid, name)
+        layer, file = (text.replace("/vm-101", "/snap-before-vm-101") for text in (volid, self.d.path(volid)))
+        run("qemu-io", "-c", "write -P 5 0 4k", file)
+        for text in f"scsi0: {file}\n", f"scsi0: {layer}\nunused0: {volid}\n":
+            self.conf(text)
+            self.all_refused(self.d, [*changes(volid), ("move", volid, "st", "--drop-snapshots", "1")], "its disk is the snapshot")
+            self.assertEqual([row[:2] for row in self.findings()], [("GUEST_DISK_SNAPSHOT", "error")])
+        self.assertIn(volid, [row["volid"] for row in self.d.get(self.d.at("chain", "/drain"), to="st")["blocked"]])
+
+        self.conf(f"scsi0: {layer},ro=1\n")
+        self.all_refused(self.d, [("free", volid), ("delsnapshot", volid, "before")], "is needed by guest 100 (scsi0)")
+        self.d.pvesm("delsnapshot", volid, "newer")
+        self.conf(f"scsi0: {volid}\n")
+        self.d.pvesm("rollback", volid, "before")
+        run("qemu-io", "-c", "read -P 5 0 4k", self.d.path(volid))
+
     def test_doctor_reports_a_missing_volume(self):
         self.conf(f"scsi0: {self.volid}\nunused0: gone:vm-100-disk-0\n")
         self.d.pvesm("status")
