@@ -150,6 +150,9 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
                 return GUARD_PASS;
         if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= GUARD_FREE))
                 return refuse_in_use(g, n, volid, err);
+        /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
+        if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > GUARD_CHANGE)
+                return refuse(g, n, volid, g->problem, err);
         switch (intent) {
         case GUARD_REWRITE:
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;

@@ -29,7 +29,7 @@ typedef struct Inventory {
 
 enum inventory_depth {
         INVENTORY_PROCESSES, /* what runs. It never calls libvirt, so libvirt's hook may wait for it */
-        INVENTORY_VISIBLE,   /* also the stopped guests, unless libvirt or the cluster file system is down */
+        INVENTORY_VISIBLE,   /* also the stopped guests that can be read; for a `volid`, even if libvirt is down */
         INVENTORY_ALL,       /* fails rather than overlook a guest */
 };
 

@@ -90,7 +90,15 @@ static int add_domain(Inventory *v, Guest *domain)
         return inventory_add(v, domain);
 }
 
-/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one would be overlooked. */
+/* Whoever asks for the layers on a volume is about to destroy data. */
+static bool may_skip_domains(const InventoryQuery *q, bool has_definitions, int error)
+{
+        if (q->depth == INVENTORY_VISIBLE)
+                return !(has_definitions && q->volid && q->with_layers);
+        return !has_definitions && (error == -ENOPKG || error == -ECONNREFUSED);
+}
+
+/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one only in its files. */
 static int add_domains(Job *j, Local *l, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -105,8 +113,14 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                 r = (args = make_args(l)) ? job_agent(j, AGENT_LIBVIRT, "list", NULL, args, &answer, err) : -ENOMEM;
-        if (r < 0 && (l->query->depth == INVENTORY_VISIBLE || (!is_needed && (r == -ENOPKG || r == -ECONNREFUSED))))
+        if (r < 0 && args && is_needed && l->query->depth == INVENTORY_VISIBLE && l->query->volid)
+                r = job_check_stop(j, err) ?: job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
+        if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
+        if (r == -ENOPKG)
+                return error_set(err, r,
+                                 "node %s has guests of libvirt, but storaged-libvirt is not installed: install it",
+                                 c->node);
         if (r >= 0)
                 r = inventory_add_json(&domains, answer);
         INVENTORY_EACH (domain, &domains)

@@ -71,7 +71,7 @@ int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *pl
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret)
 {
         const char *protocol = xml_get(source, "protocol");
-        AUTO(freep) char *pooled = xml_get(source, "pool") ? path_in_pool(connection, source) : NULL;
+        AUTO(freep) char *pooled = connection && xml_get(source, "pool") ? path_in_pool(connection, source) : NULL;
         AUTO(strbuf_deinit) StrBuf name = STRBUF_INIT;
 
         if (protocol)

@@ -63,15 +63,16 @@ static const char *why_domain_is_pinned(virDomain *domain)
 }
 
 /* Before 9.1, a mirror unmaps zeroes even on a disk that ignores discards. */
-static bool can_unmap(virDomain *domain, const xmlNode *driver)
+static bool can_unmap(virConnect *connection, const xmlNode *driver)
 {
         unsigned long version = 0;
 
         return str_eq(xml_get(driver, "discard"), "unmap") ||
-               (virConnectGetVersion(virDomainGetConnect(domain), &version) >= 0 && version < 9001000);
+               (virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
 }
 
-static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, json_object *places, json_object *disk)
+static int describe_disk(virConnect *connection, const xmlNode *node, bool is_live, json_object *places,
+                         json_object *disk)
 {
         const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
         const char *seen = xml_get(get_slice(node), "size");
@@ -79,7 +80,7 @@ static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, j
 
         if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
             json_add_string(disk, "format", xml_get(driver, "type")) < 0 ||
-            json_add_bool01(disk, "unmaps", is_live && can_unmap(domain, driver)) < 0 ||
+            json_add_bool01(disk, "unmaps", is_live && can_unmap(connection, driver)) < 0 ||
             json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
             (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
             (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
@@ -90,18 +91,18 @@ static int describe_disk(virDomain *domain, const xmlNode *node, bool is_live, j
             json_add_string(disk, "pinned", why_disk_is_pinned(node, is_live)) < 0)
                 return -ENOMEM;
         if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
-                       disk_xml_locate(virDomainGetConnect(domain), mirror, places, copy) < 0))
+                       disk_xml_locate(connection, mirror, places, copy) < 0))
                 return -ENOMEM;
-        return disk_xml_locate(virDomainGetConnect(domain), node, places, disk);
+        return disk_xml_locate(connection, node, places, disk);
 }
 
-static int add_disks(virDomain *domain, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
+int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
 {
         bool is_live = str_eq(flag, "attached");
 
         DISK_EACH (node, doc) {
                 AUTO_JSON *disk = json_object_new_object();
-                int r = describe_disk(domain, node, is_live, places, disk);
+                int r = describe_disk(connection, node, is_live, places, disk);
                 const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
                 json_object *known = json_find_row(disks, by, name);
 
@@ -189,8 +190,8 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
             json_add_bool01(guest, "persistent", is_persistent) < 0 ||
             json_add_string(guest, "state", is_running ? domain_state_to_string(state, reason) : NULL) < 0 ||
             json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
-            (is_running && add_disks(domain, live, "attached", places, disks) < 0) ||
-            (stored && add_disks(domain, stored, "configured", places, disks) < 0) ||
+            (is_running && domain_add_disks(virDomainGetConnect(domain), live, "attached", places, disks) < 0) ||
+            (stored && domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, disks) < 0) ||
             (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
                 return -ENOMEM;
         r = needs_add(domain, is_running ? live : NULL, stored, places, guest, err);

@@ -19,5 +19,7 @@ const char *domain_state_to_string(int state, int reason);
  * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.
  */
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
+/* Appends the disks of a definition. `flag` is "attached" or "configured". */
+int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks);
 /* Replaces volumes in the persistent definition. `pairs`: [{"from", and a target of disk_xml_set_source()}]. */
 int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err);

@@ -12,6 +12,7 @@
 #include "guest/libvirt/lifecycle.h"
 #include "guest/libvirt/migrate.h"
 #include "guest/libvirt/stack.h"
+#include "guest/libvirt/stored.h"
 #include "guest/lookup.h"
 #include "host/serve.h"
 #include "wire/json-rows.h"
@@ -239,7 +240,6 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         Call c = { NULL, args, json_get(args, "places"), json_get_string(json_get(guest, "disk"), "key"), ret };
         char point[64];
 
-        lookup_forget();
         if (!connection)
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         if (str_eq(op, "list"))
@@ -267,6 +267,10 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
 {
         if (str_eq(op, "listen"))
                 return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
+        lookup_forget();
+        if (str_eq(op, "list-stored"))
+                return stored_list(json_get_string(call, "root") ?: "", json_get(json_get(call, "args"), "places"), ret,
+                                   err);
         return run_connected(op, call, ret, err);
 }
 

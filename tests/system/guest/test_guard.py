@@ -272,6 +272,36 @@ class OneNode(Refusals, DaemonTest):
                                   ("move", self.volid, "other")], "is needed by guest 100 (backing file of scsi0)")
         run("qemu-img", "check", self.d.path(top))
 
+    def test_the_guests_of_a_stopped_libvirtd_keep_their_volumes(self):
+        def store(name, text):
+            path = pathlib.Path(self.root, name + ".xml")
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text, "ascii")
+            return path
+
+        def domain(source):
+            return f"<domain><name>db</name><devices><disk><driver type='qcow2'/><source {source}/><target dev='vda'/></disk></devices></domain>"
+
+        top, past, spare, last = (self.d.alloc("st", vmid, format="qcow2") for vmid in range(101, 105))
+        self.d.pvesm("snapshot", self.volid, "before")
+        disk = pathlib.Path(self.d.path(top))
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, disk)
+        store("etc/libvirt/storage/disks", f"<pool type='dir'><target><path>{disk.parent}</path></target></pool>")
+        store("var/lib/libvirt/qemu/snapshot/db/old", f"<domainsnapshot><name>old</name>{domain(f'file={self.d.path(past)!r}')}</domainsnapshot>")
+        for source in f"file='{disk}'", f"pool='disks' volume='{disk.name}'":
+            store("etc/libvirt/qemu/db", domain(source))
+            self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("free", top), ("free", past)],
+                             "is needed by guest db")
+        self.refused(self.d.request("DELETE", self.d.at("st", f"/content/{top}"), {"if-unused": 1, "sync": 1}), 409)
+        self.d.pvesm("free", spare)
+        self.d.pvesm("activate", top)
+
+        damaged = store("etc/libvirt/qemu/db", "<domain>")
+        self.all_refused(self.d, [("free", last)], "db.xml can't be read")
+        self.d.pvesm("resize", last, "64M")
+        damaged.unlink()
+        self.d.pvesm("free", last)
+
     def findings(self):
         return [(r["code"], r["severity"], r["summary"]) for r in self.d.get("/nodes/n1/doctor") if r["check"] == "guests"]
 

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* While libvirt does not answer, its files still tell which volumes its guests need, and which they don't. */
+#include "guest/libvirt/stored.h"
+
+#include <libxml/parser.h>
+
+#include "base/fs.h"
+#include "guest/libvirt/domain.h"
+#include "guest/libvirt/needs.h"
+#include "wire/json-rows.h"
+
+static const char *get_text(const xmlNode *parent, const char *name)
+{
+        const xmlNode *node = xml_child(parent, name);
+
+        return node && node->children ? (const char *) node->children->content : NULL;
+}
+
+static xmlDoc *read_file(const char *path)
+{
+        return xmlReadFile(path, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
+}
+
+/* Gives a volume of a pool its path. If the pool has none, the volume is still known by its name. */
+static int resolve_pool(const char *root, xmlNode *source)
+{
+        AUTO(freep) char *file = NULL, *path = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *pool = NULL;
+        const char *dir;
+
+        if (!xml_get(source, "pool"))
+                return 0;
+        if (str_printf(&file, "%s/etc/libvirt/storage/%s.xml", root, xml_get(source, "pool")) < 0)
+                return -ENOMEM;
+        pool = read_file(file);
+        dir = get_text(xml_child(xmlDocGetRootElement(pool), "target"), "path");
+        if (dir &&
+            (str_printf(&path, "%s/%s", dir, xml_get(source, "volume") ?: "") < 0 || !xml_set(source, "file", path)))
+                return -ENOMEM;
+        return 0;
+}
+
+typedef struct Reading {
+        const char *root;
+        json_object *places;
+        struct storaged_error *err;
+} Reading;
+
+typedef int (*add_fn)(const Reading *rd, xmlDoc *doc, const char *name, json_object *rows);
+
+static int add_files(const Reading *rd, const char *top, const char *below, add_fn add, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "%s%s/%s", rd->root, top, below) ?: fs_list_dir(dir, &files);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : error_set(rd->err, r, "can't list %s/%s: %s", top, below, strerror(-r));
+        for (size_t i = 0; r >= 0 && i < files.n; i++) {
+                AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+                AUTO(freep) char *path = NULL;
+                const char *name;
+
+                if (files.items[i][0] == '.' || !str_ends_with(files.items[i], ".xml"))
+                        continue;
+                if (str_printf(&path, "%s/%s", dir, files.items[i]) < 0)
+                        return -ENOMEM;
+                doc = read_file(path);
+                name = get_text(xmlDocGetRootElement(doc), "name");
+                r = name ? add(rd, doc, name, rows)
+                         : error_set(rd->err, -EIO, "libvirt does not answer, and %s can't be read: start libvirtd",
+                                     path);
+        }
+        return r;
+}
+
+static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *needs)
+{
+        return needs_add_stored(doc, name, rd->places, needs);
+}
+
+static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_object *guests)
+{
+        json_object *guest = json_push_object(guests), *needs = json_ensure(guest, "needs", json_object_new_array);
+
+        DISK_EACH (disk, doc)
+                if (resolve_pool(rd->root, xml_child(disk, "source")) < 0)
+                        return -ENOMEM;
+        if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
+            json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0 ||
+            json_add_bool01(guest, "persistent", true) < 0 ||
+            json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0 ||
+            domain_add_disks(NULL, doc, "configured", rd->places, needs) < 0 ||
+            needs_add_stored(doc, NULL, rd->places, needs) < 0)
+                return -ENOMEM;
+        return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, needs);
+}
+
+int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        *ret = json_object_new_array();
+        return *ret ? add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret) : -ENOMEM;
+}
