@@ -292,7 +292,9 @@ const Need *guest_find_failed_disk(const Guest *g)
 
 bool guest_has_name(const Guest *g, const char *name)
 {
-        return str_eq(g->id, name) || str_eq(g->name, name);
+        bool is_number = name && !name[strspn(name, "0123456789")];
+
+        return str_eq(g->id, name) || (!is_number && (str_eq(g->name, name) || str_eq(g->uuid, name)));
 }
 
 /* --- from JSON */

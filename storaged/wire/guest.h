@@ -147,7 +147,7 @@ const Need *guest_find_need(const Guest *g, const char *volid);
 const Need *guest_find_drive(const Guest *g, const char *volid);
 /* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */
 const Need *guest_find_failed_disk(const Guest *g);
-/* Whether that is its id or its name. */
+/* Whether that is its id, name or UUID. A number is always an id, because ACLs take it for one. */
 bool guest_has_name(const Guest *g, const char *name);
 
 /* Also reads what a node of 0.2.0 sends, which has no "needs". 0 or -ENOMEM; deinit *ret in both cases. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Guests, as far as their disks are concerned. */
 #include "access/access.h"
+#include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/visible.h"
 #include "core/guest/guest.h"
@@ -64,12 +65,17 @@ static void locate(Request *r)
 
 static int permit_check(const Request *r, struct storaged_error *err)
 {
-        return access_require(r->core, r->user, PRIV_VM_AUDIT, "/vms", access_name_guest(request_get(r, "guest")), err);
+        return guest_permit(r, PRIV_VM_AUDIT, err);
+}
+
+static void check_guest(Request *r, const char *guest)
+{
+        migrate_check(r->core, guest, request_get(r, "target"), request_on_reply, r);
 }
 
 static void check_migration(Request *r)
 {
-        migrate_check(r->core, request_get(r, "guest"), request_get(r, "target"), request_on_reply, r);
+        guest_handle_if_permitted(r, PRIV_VM_AUDIT, check_guest);
 }
 
 static void resume(Request *r)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Migration of libvirt's guests, with the routes, parameters and privileges of Proxmox VE. */
 #include "access/access.h"
+#include "api/guest-permission.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/migration/command.h"
@@ -17,7 +18,7 @@ static int permit_guest(const Request *r, const char *guest, struct storaged_err
 
 static int permit_one(const Request *r, struct storaged_error *err)
 {
-        return permit_guest(r, request_get(r, "guest"), err);
+        return guest_permit(r, PRIV_VM_MIGRATE, err);
 }
 
 static int permit_all(const Request *r, struct storaged_error *err)
@@ -43,10 +44,9 @@ static MigrationRequest read_request(const Request *r, const char *guest, bool i
                                     .bwlimit_kib = (uint64_t) params_get_int(&r->params, "bwlimit", 0) };
 }
 
-static void migrate_one(Request *r)
+static void migrate_one(Request *r, const char *guest)
 {
-        const MigrationRequest request =
-                read_request(r, request_get(r, "guest"), params_get_bool(&r->params, "online", false));
+        const MigrationRequest request = read_request(r, guest, params_get_bool(&r->params, "online", false));
 
         if (request_get(r, "targetstorage"))
                 request_fail_status(r, 400, "targetstorage",
@@ -63,9 +63,15 @@ static void migrate_all(Request *r)
         migration_start_all(r->core, &request, (unsigned) n, request_on_reply, r);
 }
 
-static void get_preconditions(Request *r)
+static void get_preconditions(Request *r, const char *guest)
 {
-        preconditions_get(r->core, request_get(r, "guest"), request_get(r, "target"), request_on_reply, r);
+        preconditions_get(r->core, guest, request_get(r, "target"), request_on_reply, r);
+}
+
+static void handle_one(Request *r)
+{
+        guest_handle_if_permitted(r, PRIV_VM_MIGRATE,
+                                  str_eq(r->route->method, "GET") ? get_preconditions : migrate_one);
 }
 
 static void list(Request *r)
@@ -158,11 +164,10 @@ static const ParamSpec receive_params[] = {
 const Route guest_migrate_routes[] = {
         { "GET", "/nodes/{node}/qemu/{guest}/migrate", precondition_params,
           .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
-          .description = "The nodes that a guest's disks and devices allow it to migrate to.",
-          .handler = get_preconditions },
+          .description = "The nodes that a guest's disks and devices allow it to migrate to.", .handler = handle_one },
         { "POST", "/nodes/{node}/qemu/{guest}/migrate", one_params,
           .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
-          .description = "Migrates a libvirt guest to another node.", .handler = migrate_one },
+          .description = "Migrates a libvirt guest to another node.", .handler = handle_one },
         { "POST", "/nodes/{node}/migrateall", all_params,
           .permission = PERMIT_IF(permit_all, "/vms: VM.Migrate, or on each guest in vms"),
           .description = "Migrates the guests of a node to another one; those that run, live.",

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Snapshots of guests, with the routes and privileges of Proxmox VE, and of the volumes of running guests. */
-#include "access/access.h"
+#include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/routes/volume-api.h"
 #include "core/snapshot/snapshot.h"
 #include "core/storage/limit.h"
 
-static void start(Request *r, enum snapshot_action action, const char *volid)
+static void start(Request *r, enum snapshot_action action, const char *guest, const char *volid)
 {
         const SnapshotRequest request = { .action = action,
-                                          .guest = request_get(r, "guest"),
+                                          .guest = guest,
                                           .volid = volid,
                                           .name = request_get(r, "snapname"),
                                           .user = r->user,
@@ -38,7 +38,7 @@ static void on_known_if_live(void *userdata, const Reply *reply, const struct st
         AUTO(freep) char *volid = make_volid(r);
 
         if (volid && !err && json_object_get_boolean(reply->data))
-                start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, volid);
+                start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, NULL, volid);
         else
                 volume_handle(r);
 }
@@ -55,20 +55,27 @@ void volume_handle_snapshot(Request *r)
 
 /* --- of a guest */
 
-static void handle(Request *r)
+static Privileges get_privilege(const Request *r)
 {
-        start(r, (enum snapshot_action) r->route->op, NULL);
+        return r->route->op == SNAPSHOT_LIST ? PRIV_VM_AUDIT : PRIV_VM_SNAPSHOT;
 }
 
-static void locate(Request *r)
+static void handle_guest(Request *r, const char *guest)
 {
-        snapshot_locate_guest(r->core, request_get(r, "guest"), request_on_reply, r);
+        if (request_get(r, "node"))
+                start(r, (enum snapshot_action) r->route->op, guest, NULL);
+        else
+                snapshot_locate_guest(r->core, guest, request_on_reply, r);
+}
+
+static void handle(Request *r)
+{
+        guest_handle_if_permitted(r, get_privilege(r), handle_guest);
 }
 
 static int permit(const Request *r, struct storaged_error *err)
 {
-        return access_require(r->core, r->user, r->route->op == SNAPSHOT_LIST ? PRIV_VM_AUDIT : PRIV_VM_SNAPSHOT,
-                              "/vms", access_name_guest(request_get(r, "guest")), err);
+        return guest_permit(r, get_privilege(r), err);
 }
 
 #define MAY(privilege) PERMIT_IF(permit, "/vms/{guest}: " privilege "; for a guest with a name, on /vms")
@@ -85,7 +92,7 @@ static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };
 
 const Route snapshot_routes[] = {
         { "GET", "/cluster/qemu/{guest}", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
-          .description = "The node that has a guest.", .handler = locate },
+          .description = "The node that has a guest.", .handler = handle },
         { "GET", "/nodes/{node}/qemu/{guest}/snapshot", .op = SNAPSHOT_LIST, .permission = MAY("VM.Audit"),
           .description = "The snapshots of a guest's disks.", .handler = handle },
         { "POST", "/nodes/{node}/qemu/{guest}/snapshot", add_params, .op = SNAPSHOT_ADD,

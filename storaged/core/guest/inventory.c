@@ -106,7 +106,7 @@ const Guest *inventory_find_named(const Inventory *v, const char *name)
         INVENTORY_EACH (g, v) {
                 if (str_eq(g->id, name) && !(by_id && by_id->is_running))
                         by_id = g;
-                if (str_eq(g->name, name) && !(by_name && by_name->is_running))
+                if (guest_has_name(g, name) && !(by_name && by_name->is_running))
                         by_name = g;
         }
         return by_id ?: by_name;

@@ -83,7 +83,7 @@ int job_inventory_of_online_nodes(Job *j, Inventory *ret, struct storaged_error 
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);
 /* A guest on `node` (NULL: on any) that uses the volume now, or may do so: need_is_in_use(). Borrowed, or NULL. */
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
-/* The guest with this id, else with this name; one that runs is preferred. Borrowed, or NULL. */
+/* The guest with this id, else with this name or UUID; one that runs is preferred. Borrowed, or NULL. */
 const Guest *inventory_find_named(const Inventory *v, const char *name);
 
 /* Whether the file exists below the root. */

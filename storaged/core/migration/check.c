@@ -109,14 +109,6 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         return r < 0 ? r : collect_volumes(j, g, &m->volumes, err);
 }
 
-const Guest *migration_find_guest(const Inventory *guests, const char *name)
-{
-        INVENTORY_EACH (g, guests)
-                if (str_eq(g->uuid, name))
-                        return g;
-        return inventory_find_named(guests, name);
-}
-
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
@@ -124,7 +116,7 @@ int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest 
 
         if (r < 0)
                 return r;
-        *ret = migration_find_guest(guests, name);
+        *ret = inventory_find_named(guests, name);
         return *ret ? 0
                     : error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
                                 job_get_core(j)->node, name);

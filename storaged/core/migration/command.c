@@ -75,7 +75,7 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
         const GuestManager *manager = migration_get_manager();
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = job_inventory_here(j, &q, &guests, err);
-        const Guest *g = migration_find_guest(&guests, request->guest);
+        const Guest *g = inventory_find_named(&guests, request->guest);
         enum migration_outcome outcome;
 
         (void) ret;
@@ -103,6 +103,14 @@ static int compare_guests(const void *a, const void *b, void *policy)
         return policy_compare(policy, a, b);
 }
 
+static bool is_named(const StrList *names, const Guest *g)
+{
+        for (size_t i = 0; i < names->n; i++)
+                if (guest_has_name(g, names->items[i]))
+                        return true;
+        return false;
+}
+
 /* A row for each guest that is meant. */
 static int choose_guests(Job *j, const char *list, json_object *rows, struct storaged_error *err)
 {
@@ -123,8 +131,7 @@ static int choose_guests(Job *j, const char *list, json_object *rows, struct sto
         if (guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
         INVENTORY_EACH (g, &guests)
-                if ((!list || strlist_has(&names, g->id) || (g->name && strlist_has(&names, g->name))) &&
-                    json_add_string(json_push_object(rows), "guest", g->id) < 0)
+                if ((!list || is_named(&names, g)) && json_add_string(json_push_object(rows), "guest", g->id) < 0)
                         return error_oom(err);
         return 0;
 }

@@ -32,8 +32,6 @@ int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct
 /* --- check.c */
 
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err);
-/* By its UUID, id or name. Borrowed, or NULL. */
-const Guest *migration_find_guest(const Inventory *guests, const char *name);
 /* Reads the guests of this node; *ret is one of them. */
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err);
 /* Fills a zeroed journal if nothing on this node stands in the way. */

@@ -2,7 +2,6 @@
 /* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
 #include "core/snapshot/change.h"
 
-#include "access/access.h"
 #include "core/guest/inventory.h"
 #include "wire/volname.h"
 
@@ -60,9 +59,6 @@ static int find_guest(Job *j, Command *c, struct storaged_error *err)
 
         c->found = c->volid ? inventory_find_user(&c->inventory, c->volid, NULL)
                             : inventory_find_named(&c->inventory, c->guest);
-        /* The permission was checked for that VMID, not for a guest that has it as its name. */
-        if (c->found && access_name_guest(c->guest) && !str_eq(c->found->id, c->guest))
-                c->found = NULL;
         return r;
 }
 

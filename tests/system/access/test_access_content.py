@@ -8,6 +8,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from accounts import AccessTest, append
 from harness import main
+from qemuguest import write_conf
 
 ISO, SNIPPET = "own:iso/a.iso", "own:snippets/hook.sh"
 BACKUP = "own:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
@@ -53,6 +54,25 @@ class Content(AccessTest):
         self.assertEqual((blocked["volid"], blocked["code"]), (ISO, "forbidden"))
         self.assertNotEqual(ann.wait_task(ann.post(ann.at("own", "/drain"), to="other", partial=1))["exitstatus"], "OK")
         self.assertEqual(self.d.volids("other"), [])
+
+    def test_a_guest_has_the_same_rights_by_its_name(self):
+        for vmid, name in (100, "books"), (101, "wiki"), (102, "999"):
+            write_conf(self.d, vmid, f"name: {name}\nscsi0: {self.d.alloc('own', vmid, format='qcow2')}\n")
+            self.d.pvesm("guest", "snapshot", "add", str(vmid), "old")
+        ann = self.account("ann", "/ PVEAuditor", "/vms PVEVMAdmin", "/vms/100 NoAccess", "/vms/102 NoAccess")
+        bob = self.account("bob", "/vms PVEVMAdmin", "/vms/100 PVEAuditor")
+        books = "/nodes/n1/qemu/books"
+        for method, rest, params in (("POST", "/snapshot/old/rollback", {}), ("DELETE", "/snapshot/old", {}),
+                                     ("POST", "/snapshot", {"snapname": "new"}), ("GET", "/migrate", {}), ("POST", "/migrate", {"target": "n2"})):
+            for client in ann, bob:
+                self.refused(client.request(method, books + rest, params), 403)
+        for url in books + "/snapshot", "/cluster/qemu/books", "/cluster/migrate/check?guest=books&target=n1":
+            self.refused(ann.request("GET", url), 403)
+        for url in "/cluster/qemu/999", "/nodes/n1/qemu/999/migrate", "/nodes/n1/qemu/999/snapshot", "/nodes/n1/qemu/none/snapshot":
+            self.assertEqual(ann.request("GET", url).json["code"], 404)
+        self.assertEqual([row["name"] for row in bob.get(books + "/snapshot")], ["old"])
+        self.assertEqual(ann.get("/cluster/qemu/wiki"), {"node": "n1"})
+        ann.done(ann.post("/nodes/n1/qemu/wiki/snapshot/old/rollback"))
 
     def test_a_guest_follows_only_with_a_privilege_on_it(self):
         disk, guests = self.d.alloc("own"), Path(self.root, "etc/pve/nodes/n1/qemu-server")

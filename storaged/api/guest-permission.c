@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "api/guest-permission.h"
+
+#include "access/access.h"
+#include "api/request.h"
+#include "core/guest/inventory.h"
+
+typedef struct Search {
+        Request *request;
+        Privileges any;
+        guest_handler_fn handler;
+        bool is_local;
+        Inventory guests;
+} Search;
+
+static void search_free(Search *s)
+{
+        inventory_deinit(&s->guests);
+        free(s);
+}
+DEFINE_CLEANUP(Search *, search_free)
+
+static int require(const Request *r, Privileges any, const char *id, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, any, "/vms", access_name_guest(id), err);
+}
+
+int guest_permit(const Request *r, Privileges any, struct storaged_error *err)
+{
+        return require(r, any, request_get(r, "guest"), err);
+}
+
+static int read_guests(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Search *s = data;
+
+        (void) ret;
+        return s->is_local ? job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &s->guests, err)
+                           : job_inventory_of_online_nodes(j, &s->guests, err);
+}
+
+static void on_guests(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(search_freep) Search *s = userdata;
+        const char *name = request_get(s->request, "guest");
+        const Guest *g = inventory_find_named(&s->guests, name);
+        int n = g ? require(s->request, s->any, g->id, &why)
+                  : error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
+                              s->is_local ? "this node has no" : "no online node has a", name);
+
+        (void) reply;
+        if (err || n < 0)
+                request_on_reply(s->request, NULL, err ?: &why);
+        else /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
+                s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
+}
+
+void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn handler)
+{
+        const char *name = request_get(r, "guest");
+        Search *s;
+
+        if (str_eq(r->user, ROOT_USER) || access_name_guest(name)) { /* guest_permit() has decided */
+                handler(r, name);
+                return;
+        }
+        s = malloc(sizeof(*s));
+        if (!s) {
+                request_fail(r, -ENOMEM, NULL);
+                return;
+        }
+        *s = (Search) { r, any, handler, .is_local = request_get(r, "node") };
+        job_begin(r->core, &(JobSpec) { .name = "find-guest", .id = name, .run = read_guests, .data = s }, on_guests,
+                  s);
+}
