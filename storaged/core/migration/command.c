@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/migration/command.h"
 
+#include "access/access.h"
 #include "core/config/options.h"
 #include "core/guest/policy.h"
 #include "core/job/task.h"
@@ -111,8 +112,8 @@ static bool is_named(const StrList *names, const Guest *g)
         return false;
 }
 
-/* A row for each guest that is meant. */
-static int choose_guests(Job *j, const char *list, json_object *rows, struct storaged_error *err)
+/* A row for each guest that is meant. Without a list, these are the guests that the user may migrate. */
+static int choose_guests(Job *j, const char *list, const char *user, json_object *rows, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL };
         AUTO(inventory_deinit) Inventory guests = { 0 };
@@ -130,9 +131,16 @@ static int choose_guests(Job *j, const char *list, json_object *rows, struct sto
                                          job_get_core(j)->node, names.items[i]);
         if (guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
-        INVENTORY_EACH (g, &guests)
-                if ((!list || is_named(&names, g)) && json_add_string(json_push_object(rows), "guest", g->id) < 0)
+        INVENTORY_EACH (g, &guests) {
+                if (list && !is_named(&names, g))
+                        continue;
+                r = access_require(job_get_core(j), user, PRIV_VM_MIGRATE, "/vms", access_name_guest(g->id),
+                                   list ? err : NULL);
+                if (r < 0 && list)
+                        return r;
+                if (r >= 0 && json_add_string(json_push_object(rows), "guest", g->id) < 0)
                         return error_oom(err);
+        }
         return 0;
 }
 
@@ -217,7 +225,7 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
 
         c->max_workers = c->max_workers ?: (unsigned) json_get_uint(options, "max_workers", 1) ?: 1;
         if (r >= 0)
-                r = choose_guests(j, c->request.guest, b.rows, err);
+                r = choose_guests(j, c->request.guest, c->request.user, b.rows, err);
         if (r >= 0)
                 r = run_batch(j, c, &b, err);
         if (r < 0) {

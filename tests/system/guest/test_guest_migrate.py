@@ -9,6 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import timed
 from harness import MiB, die_with_parent, main, run, wait_until
+from https import Https
 from libvirtd import PATIENCE
 from migrating import Migrating
 from release import first_release
@@ -142,6 +143,25 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(self.n1, "app")
         self.assert_runs_on(self.n1, "db")
         self.assertEqual(self.states("idle"), ["", "shut off"])
+
+    def test_only_permitted_guests_move(self):
+        run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
+        self.n1.d.stop()
+        self.n1.start("--https-listen", "0.0.0.0:0")
+        self.wait_linked()
+        names = "300", "301", "302", "web"
+        for name in names:
+            self.add_guest(name)
+        self.n1.d.pvesm("user", "add", "ann@pve")
+        for path, role in ("/vms", "PVEVMAdmin"), ("/vms/300", "NoAccess"), ("/vms/301", "PVEAuditor"):
+            self.n1.d.pvesm("acl", "add", path, "--users", "ann@pve", "--roles", role)
+        ann = Https(self.n1.d, token=self.n1.d.pvesm("token", "add", "ann@pve", "ci", "--privsep", "0").out.strip())
+        ann.host = self.n1.ip
+        uuid = self.virsh(self.n1, "domuuid", "300").out.strip()
+        self.refused(ann.request("POST", f"/nodes/n1/qemu/{uuid}/migrate", {"target": "n2"}), 403)
+        self.assertIn("VM.Migrate", self.n1.d.wait_task(ann.post("/nodes/n1/migrateall", target="n2", vms=f"web,{uuid}"))["exitstatus"])
+        self.n1.d.done(ann.post("/nodes/n1/migrateall", target="n2"))
+        self.assertEqual([name for name in names if self.states(name)[0]], ["300", "301"])
 
     def test_what_cannot_migrate_is_refused(self):
         d = self.n1.d
