@@ -15,6 +15,7 @@ import time
 
 from harness import Daemon, DaemonTest, die_with_parent, run, wait_until
 
+# By default the token circles 30 times after each message, which would be most of what a test costs.
 CONF = """
 system {{
     state_dir: {state}
@@ -25,6 +26,7 @@ totem {{
     cluster_name: testbed
     config_version: 7
     transport: knet
+    seqno_unchanged_const: 2
     crypto_cipher: none
     crypto_hash: none
     token: 1000
