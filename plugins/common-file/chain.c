@@ -93,6 +93,7 @@ int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct 
                 return store_fail_volume(fs, err, r, "read", vol, rel);
         c.bytes = info.bytes;
         c.n_internal = info.n_snapshots;
+        c.has_bitmaps = info.has_bitmaps;
         c.is_encrypted = info.is_encrypted;
         c.has_data_file = info.has_data_file;
         c.links = calloc(CHAIN_MAX, sizeof(*c.links));
@@ -249,7 +250,8 @@ static int find_link(STORAGED_VOL, const Chain *c, const char *snap, size_t *ret
         return error_set_param(err, -ENOENT, "snapshot", "volume \"%s\" has no snapshot \"%s\"", vol->volname, snap);
 }
 
-int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
+int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
+                   struct storaged_error *err)
 {
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
         char rel[TREE_PATH_MAX], blockers[256] = "";
@@ -271,8 +273,9 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                                  "\"%s\", first delete: %s",
                                  vol->volname, snap, blockers);
         r = make_overlay(fs, rel, c->links[0].file, c->links[0].bytes, &tmp, err);
-        if (r == 0)
-                r = store_fault(fs, "rollback.created", err);
+        if (r < 0 || is_dry_run)
+                return r;
+        r = store_fault(fs, "rollback.created", err);
         if (r == 0)
                 r = store_may_commit(fs, err);
         if (r < 0)

@@ -21,6 +21,7 @@ typedef struct Chain {
         bool has_inner;      /* one of those files has snapshots inside it */
         bool is_encrypted;   /* the image, or one of those files */
         bool has_data_file;  /* likewise */
+        bool has_bitmaps;    /* the image itself */
         bool is_broken;      /* a file of the chain is missing or unreadable */
 } Chain;
 
@@ -42,7 +43,8 @@ int chain_reach(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static T
                 struct storaged_error *err);
 
 int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);
-int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);
+int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
+                   struct storaged_error *err);
 /* If the leftover `intent_rel` marks a snapshot file for deletion, removes that file unless another depends on it. */
 void chain_finish_deletion(FileStore *fs, const char *intent_rel);
 int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);

@@ -99,12 +99,14 @@ static int each_internal(FileStore *fs, STORAGED_VOL, ImageSnapshotFn fn, void *
 }
 
 /*
- * Runs qemu-img snapshot -c, -a or -d; `wanted`: whether the snapshot must already exist. -a takes its argument for an
- * id first, then for a name. So we pass the id, because other tools may have created a snapshot called "1".
+ * Runs qemu-img snapshot -c, -a or -d. -a takes its argument for an id first, then for a name. So we pass the
+ * id, because other tools may have created a snapshot called "1".
+ * A dry run only shows that QEMU can open the image for writing.
  */
-static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const char *snap, bool wanted,
+static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const char *snap, bool is_dry_run,
                         struct storaged_error *err)
 {
+        const bool wanted = strcmp(flag, "-c") != 0;
         Search search = { .name = snap };
         AUTO(freep) char *file = NULL;
         char rel[TREE_PATH_MAX];
@@ -134,6 +136,9 @@ static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const cha
                 r = store_may_commit(fs, err);
         if (r < 0)
                 return r;
+        if (is_dry_run)
+                return store_qemu_img(fs, (const char *const[]) { "qemu-io", "-c", "quit", file, NULL }, "write to",
+                                      rel, err);
         return store_qemu_img(fs, (const char *const[]) { "qemu-img", "snapshot", "-q", flag, snap, file, NULL },
                               "change the snapshots of", rel, err);
 }
@@ -169,9 +174,8 @@ int filestore_snapshot(void *self, STORAGED_VOL, const char *snap, struct storag
         return r < 0 ? r : store_fault(fs, "snapshot.done", err);
 }
 
-int filestore_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+static int roll_back(FileStore *fs, STORAGED_VOL, const char *snap, bool is_dry_run, struct storaged_error *err)
 {
-        FileStore *fs = self;
         AUTO(chain_deinit) Chain c = { 0 };
         int r = begin(fs, vol, snap, FILESTORE_CONTROL | FILESTORE_DATA, &c, err);
 
@@ -180,9 +184,25 @@ int filestore_rollback(void *self, STORAGED_VOL, const char *snap, struct storag
         if (r < 0)
                 return r;
         if (is_chain(fs, &c))
-                return chain_rollback(fs, vol, &c, snap, err);
-        r = run_internal(fs, vol, "-a", snap, true, err);
-        return r < 0 ? r : store_fault(fs, "rollback.done", err);
+                return chain_rollback(fs, vol, &c, snap, is_dry_run, err);
+        if (c.has_bitmaps) /* QEMU refuses, as the next incremental backup would miss the rollback */
+                return error_set(err, -EBUSY,
+                                 "volume \"%s\" has the dirty bitmaps of a backup, which prevent a rollback: remove "
+                                 "them with `virsh checkpoint-delete` or `qemu-img bitmap --remove`, and take a full "
+                                 "backup afterwards",
+                                 vol->volname);
+        r = run_internal(fs, vol, "-a", snap, is_dry_run, err);
+        return r < 0 || is_dry_run ? r : store_fault(fs, "rollback.done", err);
+}
+
+int filestore_check_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return roll_back(self, vol, snap, true, err);
+}
+
+int filestore_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return roll_back(self, vol, snap, false, err);
 }
 
 int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
@@ -197,7 +217,7 @@ int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct
                 return r;
         if (is_chain(fs, &c))
                 return chain_delete(fs, vol, &c, snap, err);
-        r = run_internal(fs, vol, "-d", snap, true, err);
+        r = run_internal(fs, vol, "-d", snap, false, err);
         return r < 0 ? r : store_fault(fs, "delete-snapshot.done", err);
 }
 

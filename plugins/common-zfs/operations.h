@@ -38,6 +38,7 @@ ZfsWord zfs_quota(uint64_t bytes);
 /* snapshot.c */
 int zfs_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int zfs_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int zfs_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int zfs_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR);
@@ -72,4 +73,5 @@ int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec 
         .naming = STORAGED_NAMING_ZFS, .default_format = STORAGED_FORMAT_RAW, .list = zfs_list,                     \
         .list_stamp = zfs_list_stamp, .stat = zfs_stat, .alloc = zfs_alloc, .free = zfs_free, .rename = zfs_rename, \
         .template = zfs_template, .clone = zfs_clone, .snapshot = zfs_snapshot, .rollback = zfs_rollback,           \
-        .delete_snapshot = zfs_delete_snapshot, .list_snapshots = zfs_list_snapshots
+        .check_rollback = zfs_check_rollback, .delete_snapshot = zfs_delete_snapshot,                               \
+        .list_snapshots = zfs_list_snapshots

@@ -57,13 +57,27 @@ static int restore_size(Zfs *z, const Dataset *d, const Dataset *snapshot, STORA
         return ZFS_RUN(z, err, "set", zfs_quota(quota).text, d->full);
 }
 
+static int begin_rollback(Zfs *z, STORAGED_VOL, const char *snap, Datasets *family, STORAGED_ERR)
+{
+        int r = refuse_internal(snap, err) ?: zfs_find_to_change(z, vol, snap, family, err);
+
+        return r ?: family_check_latest(family, family_find_snapshot(family, snap), err);
+}
+
+int zfs_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
+{
+        AUTO(datasets_deinit) Datasets family = { 0 };
+
+        return begin_rollback(self, vol, snap, &family, err);
+}
+
 int zfs_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int r = refuse_internal(snap, err) ?: zfs_find_to_change(z, vol, snap, &family, err);
+        int r = begin_rollback(z, vol, snap, &family, err);
         const Dataset *s = family_find_snapshot(&family, snap);
-        int state = r ?: family_check_latest(&family, s, err) ?: z->access->withdraw(z, family.items, err);
+        int state = r ?: z->access->withdraw(z, family.items, err);
 
         if (state < 0)
                 return state;

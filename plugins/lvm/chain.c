@@ -315,20 +315,37 @@ static int need_newest(const Lvm *l, STORAGED_VOL, const Links *all, const Link 
         return 0;
 }
 
+/* *ret points into *all, which the caller frees also after an error. */
+static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, Links **all, const Link **ret,
+                          struct storaged_error *err)
+{
+        int r = chain_begin(l, vol, false, all, err);
+
+        r = r ?: links_find(l, vol, *all, snap, ret, err);
+        r = r ?: links_need_own(l, vol, *all, *ret, err);
+        r = r ?: links_need_content(l, vol, *ret, err);
+        return r != 0 || layer_is_thin(l, vol->name) ? r : need_newest(l, vol, *all, *ret, err);
+}
+
+int lvm_check_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        const Link *k = NULL;
+
+        return begin_rollback(self, vol, snap, &all, &k, err);
+}
+
 int lvm_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         Lvm *l = self;
         AUTO(freep) Links *all = NULL;
         const Link *k = NULL;
-        int r = chain_begin(l, vol, false, &all, err);
+        int r = begin_rollback(l, vol, snap, &all, &k, err);
 
-        r = r ?: links_find(l, vol, all, snap, &k, err);
-        r = r ?: links_need_own(l, vol, all, k, err);
-        r = r ?: links_need_content(l, vol, k, err);
         if (r == 0 && layer_is_thin(l, vol->name))
                 r = layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG " --addtag " ROLLBACK_TO_TAG "%s", k->lv);
         else if (r == 0)
-                r = need_newest(l, vol, all, k, err) ?: layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG);
+                r = layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG);
         r = r ?: lvm_fault(l, "rollback.tagged", err);
         return r ?: rollback_now(l, vol, k, err);
 }

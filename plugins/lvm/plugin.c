@@ -410,6 +410,7 @@ static struct storaged_plugin lvm_plugin = {
         .holders = lvm_holders,
         .snapshot = lvm_snapshot,
         .rollback = lvm_rollback,
+        .check_rollback = lvm_check_rollback,
         .delete_snapshot = lvm_delete_snapshot,
         .list_snapshots = lvm_list_snapshots,
         .list_chain = lvm_list_chain,

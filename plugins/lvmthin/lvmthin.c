@@ -308,6 +308,7 @@ static struct storaged_plugin lvmthin_plugin = {
         .holders = lvm_holders,
         .snapshot = thin_snapshot,
         .rollback = thin_rollback,
+        .check_rollback = thin_check_rollback,
         .delete_snapshot = thin_delete_snapshot,
         .list_snapshots = thin_list_snapshots,
         .clone = thin_clone,

@@ -141,23 +141,38 @@ static int make_from(Lvm *l, STORAGED_VOL, const char *origin, const char *name,
         return r == 0 ? lvm_fault(l, "rollback.made", err) : r;
 }
 
-int thin_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+/* `name` gets the temporary name of the new volume. */
+static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, char name[static LVM_NAME_MAX],
+                          const VgLv **ret_origin, struct storaged_error *err)
 {
-        Lvm *l = self;
-        char name[LVM_NAME_MAX], tag[UNFINISHED_TAG_MAX];
-        const VgLv *origin = NULL;
-        DmDevice d = { 0 };
-        int r = begin(l, vol, snap, &origin, err);
+        int r = begin(l, vol, snap, ret_origin, err);
 
-        if (r == 0 && snprintf(name, sizeof(name), NEW_PREFIX "%s", vol->name) >= (int) sizeof(name))
+        if (r == 0 && snprintf(name, LVM_NAME_MAX, NEW_PREFIX "%s", vol->name) >= LVM_NAME_MAX)
                 r = error_set(err, -ENAMETOOLONG, "the name of volume %s is too long for a rollback", vol->name);
         if (r == 0 && vg_find(&l->state, name))
                 r = error_set(err, -EEXIST,
                               "volume %s:%s: a rollback temporarily needs the name %s/%s, but a volume of that name "
                               "exists; rename it",
                               l->storage, vol->name, l->vg, name);
-        if (r == 0)
-                r = lvm_refuse_open(l, vol->name, err);
+        return r ?: lvm_refuse_open(l, vol->name, err);
+}
+
+int thin_check_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        char name[LVM_NAME_MAX];
+        const VgLv *origin = NULL;
+
+        return begin_rollback(self, vol, snap, name, &origin, err);
+}
+
+int thin_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        Lvm *l = self;
+        char name[LVM_NAME_MAX], tag[UNFINISHED_TAG_MAX];
+        const VgLv *origin = NULL;
+        DmDevice d = { 0 };
+        int r = begin_rollback(l, vol, snap, name, &origin, err);
+
         if (r == 0)
                 r = dm_lookup(l->vg, vol->name, &d, err);
         if (r == 0)

@@ -43,6 +43,7 @@ int thin_refuse_clones(Lvm *l, STORAGED_VOL, STORAGED_ERR);
 /* --- snapshot.c */
 int thin_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int thin_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int thin_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int thin_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int thin_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 /* snap_<volume>_<snapshot> */

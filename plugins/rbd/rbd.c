@@ -484,6 +484,7 @@ static struct storaged_plugin rbd_plugin = {
         .identify = rbdstore_identify,
         .snapshot = rbdstore_snapshot,
         .rollback = rbdstore_rollback,
+        .check_rollback = rbdstore_check_rollback,
         .delete_snapshot = rbdstore_delete_snapshot,
         .list_snapshots = rbdstore_list_snapshots,
         .clone = rbdstore_clone,

@@ -64,13 +64,11 @@ static int no_snapshot(RbdStore *s, const struct storaged_volname *vol, const ch
                                s->cluster.storage, vol->name, snap);
 }
 
-int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
+int rbdstore_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         RbdStore *s = self;
         AUTO(image_closep) rbd_image_t look = NULL;
-        AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(snap_list_deinit) SnapList snaps = { 0 };
-        Progress progress = { .store = s };
         int r;
 
         STORE_WATCH(s, "roll '%s' back to '%s'", vol->name, snap);
@@ -83,8 +81,17 @@ int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
                 r = image_snapshots(s, look, vol->name, &snaps, err);
         if (r >= 0 && !snap_list_has(&snaps, snap))
                 r = no_snapshot(s, vol, snap, err);
-        if (r >= 0)
-                r = image_check_unused(s, look, vol->name, "roll back", err);
+        return r < 0 ? r : image_check_unused(s, look, vol->name, "roll back", err);
+}
+
+int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        AUTO(image_closep) rbd_image_t image = NULL;
+        Progress progress = { .store = s };
+        int r = rbdstore_check_rollback(s, vol, snap, err);
+
+        STORE_WATCH(s, "roll '%s' back to '%s'", vol->name, snap);
         if (r >= 0)
                 r = store_fault(s, "rbd.rollback.before", err);
         if (r >= 0)

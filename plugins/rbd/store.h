@@ -94,6 +94,7 @@ int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding
 /* snapshot.c */
 int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int rbdstore_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int rbdstore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int rbdstore_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 /* exclusive.c */

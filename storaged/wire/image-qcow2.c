@@ -14,6 +14,7 @@
 #define QCOW2_HEAD 4096
 #define QCOW2_INCOMPAT_DATA_FILE (1u << 2)
 #define QCOW2_INCOMPAT_KNOWN 0x1fu
+#define QCOW2_EXT_BITMAPS 0x23852875u
 #define QCOW2_EXT_DATA_FILE 0x44415441u
 #define QCOW2_EXT_BACKING_FORMAT 0xe2792acau
 #define QCOW2_EXTENSIONS_MAX 1024
@@ -118,6 +119,8 @@ static int read_extensions(const Head *h, uint64_t at, uint64_t end, ImageInfo *
                         return 0;
                 if (i == QCOW2_EXTENSIONS_MAX || at > end || len > end - at)
                         return -EBADMSG;
+                if (type == QCOW2_EXT_BITMAPS)
+                        info->has_bitmaps = true;
                 if (type == QCOW2_EXT_DATA_FILE)
                         info->has_data_file = true;
                 if (type == QCOW2_EXT_DATA_FILE && len < sizeof(info->data_file)) {

@@ -30,6 +30,7 @@ typedef struct ImageInfo {
         uint64_t metadata_end; /* the file must be at least this long */
         bool has_data_file;    /* the header names another file for the guest's data */
         bool has_extents;      /* vmdk: the guest's data is in other files */
+        bool has_bitmaps;
         bool is_encrypted;
 } ImageInfo;
 

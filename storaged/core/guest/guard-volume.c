@@ -144,7 +144,7 @@ static bool changes_chain(const VolumeJob *request)
         return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
                str_ends_with(request->volname, ".qcow2") &&
                (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-                is_op(request, VOLUME_ROLLBACK));
+                is_op(request, VOLUME_ROLLBACK) || is_op(request, VOLUME_CHECK_ROLLBACK));
 }
 
 static int check_device_paths(const Guarded *g, const StorageConfig *s, struct storaged_error *err)

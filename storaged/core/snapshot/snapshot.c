@@ -199,6 +199,20 @@ static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct sto
         return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
 }
 
+/* A rollback can't be undone, so every disk has to accept it before the first one changes. */
+static int check_rollback(Job *j, Command *c, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->needs.n; i++) {
+                int r = call_disk(j, c, i, VOLUME_CHECK_ROLLBACK, err);
+
+                if (r < 0) {
+                        job_log(j, "'%s' can't be rolled back, so no disk was changed", c->needs.items[i]->volid);
+                        return r;
+                }
+        }
+        return job_check_stop(j, err);
+}
+
 /* The hold keeps the guest from starting between two disks. */
 static int change_stopped(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
 {
@@ -206,6 +220,8 @@ static int change_stopped(Job *j, Command *c, enum volume_op op, struct storaged
         int r = change_hold(job_get_core(j), c->change, err);
         size_t n = 0;
 
+        if (r >= 0 && op == VOLUME_ROLLBACK)
+                r = check_rollback(j, c, err);
         job_undo(j);
         while (r >= 0 && n < c->needs.n && (r = call_disk(j, c, n, op, err)) >= 0)
                 n++;

@@ -41,6 +41,7 @@ enum volume_op {
         VOLUME_APPLIANCE,      /* args: program → the answer of import-metadata */
         VOLUME_RECLAIM,        /* task → {"reclaimed"} */
         VOLUME_PREPARE_MERGE,  /* args: snapshot; task */
+        VOLUME_CHECK_ROLLBACK, /* args: snapshot */
         VOLUME_OP_MAX,
 };
 

@@ -68,6 +68,7 @@ const PluginOperation plugin_operations[] = {
         { OP(use_disk), false, false },
         { OP(reclaim), false, false },
         { OP(prepare_merge), false, false },
+        { OP(check_rollback), false, false },
         { 0 },
 };
 

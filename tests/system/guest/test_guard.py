@@ -33,6 +33,52 @@ class Refusals:
                 self.assertIn(text, r.err)
 
 
+class Rollback(DaemonTest):
+    def prepare(self, *options):
+        """A guest whose two disks have changed since its snapshot. `options`: of the second one's storage."""
+        self.d.add_dir("one")
+        self.d.pvesm("add", "dir", "two", "--path", self.tmp + "/two", *options)
+        self.volids = [self.d.alloc(storage, format="qcow2") for storage in ("one", "two")]
+        self.paths = [self.d.path(volid) for volid in self.volids]
+        write_conf(self.d, 100, "scsi0: {}\nscsi1: {}\n".format(*self.volids))
+        self.d.pvesm("guest", "snapshot", "add", "100", "before")
+        self.on_both("-c", "write -P 7 0 64k")
+
+    def on_both(self, *options):
+        for path in self.paths:
+            run("qemu-io", *options, path)
+
+    def is_refused_until(self, text, remedy):
+        command = ("guest", "snapshot", "rollback", "100", "before")
+        self.cli_refused(self.d.pvesm(*command, check=False), 255, text)
+        self.on_both("-r", "-c", "read -P 7 0 64k")
+        remedy()
+        self.d.pvesm(*command)
+        self.on_both("-r", "-c", "read -P 0 0 64k")
+
+    def test_no_disk_changes_if_one_has_a_newer_snapshot(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        self.d.pvesm("snapshot", "add", self.volids[1], "later")
+        self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
+
+    def test_no_disk_changes_if_one_has_a_bitmap(self):
+        self.prepare()
+        run("qemu-img", "bitmap", "--add", self.paths[1], "nightly")
+        self.is_refused_until("bitmap --remove", lambda: run("qemu-img", "bitmap", "--remove", self.paths[1], "nightly"))
+
+    def test_no_disk_changes_if_one_is_marked_corrupt(self):
+        self.prepare()
+        with open(self.paths[1], "r+b") as f:
+            f.seek(79)  # the incompatible features
+            f.write(b"\2")
+        self.is_refused_until("corrupt", lambda: run("qemu-img", "check", "-r", "all", self.paths[1]))
+
+    @needs_program("qemu-system-x86_64")
+    def test_no_disk_changes_if_another_guest_has_one(self):
+        self.prepare()
+        self.is_refused_until("guest 200", QemuGuest(self, self.d, 200, self.paths[1:], more=["-S"]).kill)
+
+
 @needs_program("qemu-system-x86_64")
 class OneNode(Refusals, DaemonTest):
     def setUp(self):
