@@ -83,6 +83,8 @@ static const JsonField guest_fields[] = {
         JSON_UINT(Guest, vmid, "vmid", JSON_LENIENT),
         JSON_UINT(Guest, pid, "pid", JSON_LENIENT),
         JSON_BOOL(Guest, is_running, "running", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(Guest, has_old_machine, "old-machine", JSON_LENIENT),
+        JSON_BOOL(Guest, has_old_snapshot, "old-snapshot", JSON_LENIENT),
         JSON_UINT(Guest, order, "order", JSON_LENIENT, JSON_IF(Guest, has_order)),
         { 0 },
 };
@@ -127,6 +129,13 @@ int guest_add_need(Guest *g, Need *n)
 const char *need_role_to_string(enum need_role role)
 {
         return roles[role];
+}
+
+/* Proxmox VE gives an old machine its drives by -drive, and refuses chains there. It does not check an EFI disk. */
+bool need_rules_out_chains(const Guest *g, const Need *n)
+{
+        return g->owner == GUEST_PVE && n->role != NEED_EFI && n->role != NEED_TPM && n->role != NEED_BACKING &&
+               (n->is_in_snapshot ? g->has_old_snapshot : g->has_old_machine);
 }
 
 uint32_t need_get_formats(const Guest *g, const Need *n)

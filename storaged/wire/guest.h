@@ -87,6 +87,7 @@ typedef struct Guest {
         char *state_storage; /* likewise: vmstatestorage */
         uint64_t order;
         bool has_order;
+        bool has_old_machine, has_old_snapshot; /* it, or one of its snapshots, has a machine version below 10.0 */
         VEC(Need) needs;
         StrList comments; /* of its configuration */
 } Guest;
@@ -118,6 +119,8 @@ bool file_is_snapshot_of(const char *name, const char *volume_name);
 const char *need_role_to_string(enum need_role role);
 /* The formats in which the guest's owner accepts it. */
 uint32_t need_get_formats(const Guest *g, const Need *n);
+/* Whether the guest could not start if that were a qcow2 image on a storage with chains, such as a thin one. */
+bool need_rules_out_chains(const Guest *g, const Need *n);
 /* Whether that is its volume id, or one of its aliases. */
 bool need_has_id(const Need *n, const char *volid);
 /* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */

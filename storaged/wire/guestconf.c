@@ -17,6 +17,7 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
+#define BLOCKDEV_MACHINE 10 /* from this version on, Proxmox VE uses -blockdev */
 #define VOLID_SIZE (STORAGE_ID_MAX + STORAGED_VOLNAME_MAX + 1)
 
 typedef struct Text {
@@ -412,6 +413,60 @@ static int read_entry(const Entry *e, Guest *g)
         return key->syntax == SYNTAX_WORDS ? read_words(e, key, g) : 0;
 }
 
+/* What one section says about its machine. The versions are major ones; 0: none is given. */
+typedef struct Machine {
+        unsigned pinned, running, created;
+        bool is_windows;
+} Machine;
+
+/* 9 for pc-q35-9.2+pve1, and for 9.2.0. */
+static unsigned major_of(Text t)
+{
+        unsigned n = 0;
+
+        for (size_t i = 0; i < t.len; i++) {
+                if (t.p[i] == '.')
+                        return n;
+                n = t.p[i] >= '0' && t.p[i] <= '9' ? 10 * n + (unsigned) (t.p[i] - '0') : 0;
+        }
+        return 0;
+}
+
+/* Proxmox VE pins Windows to the version of its creation, or to 5.1 if that is not known. */
+static bool is_old(const Machine *m)
+{
+        unsigned version = m->pinned ?: m->is_windows ? m->created : BLOCKDEV_MACHINE;
+
+        return version < BLOCKDEV_MACHINE || (m->running > 0 && m->running < BLOCKDEV_MACHINE);
+}
+
+/* Pending changes add to the current state, but a snapshot stands alone. */
+static void read_machines(Text rest, Guest *g)
+{
+        bool *found = &g->has_old_machine;
+        Machine current = { 0 }, snapshot, *m = &current;
+        Entry e = { 0 };
+        Text ignored;
+
+        while (next_entry(&rest, &e)) {
+                if (begins(e.key, "[", &ignored)) {
+                        *found |= is_old(m);
+                        snapshot = (Machine) { 0 };
+                        m = e.is_in_snapshot ? &snapshot : &current;
+                        found = e.is_in_snapshot ? &g->has_old_snapshot : &g->has_old_machine;
+                } else if (is_word(e.key, "machine")) {
+                        m->pinned = major_of(e.value);
+                } else if (is_word(e.key, "runningmachine")) {
+                        m->running = major_of(e.value);
+                } else if (is_word(e.key, "meta")) {
+                        m->created = major_of(option_of(e.value, "creation-qemu="));
+                } else if (is_word(e.key, "ostype")) {
+                        m->is_windows = begins(e.value, "w", &ignored);
+                }
+        }
+        *found |= is_old(m);
+}
+
 int guestconf_read(const char *text, size_t len, Guest *ret)
 {
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
@@ -420,6 +475,8 @@ int guestconf_read(const char *text, size_t len, Guest *ret)
 
         for (Text rest = { file.text, file.len }; r >= 0 && next_entry(&rest, &e);)
                 r = read_entry(&e, ret);
+        if (r >= 0)
+                read_machines((Text) { file.text, file.len }, ret);
         return r;
 }
 

@@ -384,6 +384,10 @@ const MessageCode message_codes[] = {
         { "GUEST_DISK_TEMPLATE",
           "guest {value} can't start: '{volume}' ({text}) is a template, which can't be written" },
         { "DO_CLONE_TEMPLATE", "give the guest a clone of it, or mark the guest as a template" },
+        { "GUEST_MACHINE_OLD", "guest {value} can't start: '{volume}' ({text}) needs machine version 10.0 or later" },
+        { "MOVE_MACHINE_OLD", "guest {value} or one of its snapshots has a machine version below 10.0, which can't use "
+                              "qcow2 on storage '{storage}'" },
+        { "DO_RAISE_MACHINE", "raise its machine version, or use a raw volume" },
         { "LINK_DOWN", "node '{node}' can't be reached on cluster link {count}" },
         { "DO_CHECK_LINK", "check the cables, switches and firewalls of that network" },
         { "QDEVICE_DOWN", "the quorum device is not connected" },

@@ -2,6 +2,7 @@
 /* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
 #include "core/doctor/doctor.h"
 
+#include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/guest/records.h"
 #include "core/pve/manage.h"
@@ -105,6 +106,20 @@ static void check_snapshot(Round *round, const Guest *g, const Need *n)
                    "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
 }
 
+static void check_machine(Round *round, const Guest *g, const Need *n)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (!need_is_drive(n) || !need_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2") ||
+            volid_split(n->volid, storage, &volname, NULL) < 0 ||
+            !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "error", "GUEST_MACHINE_OLD", g->id, "raise its machine version, or use a raw volume",
+                   "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
+}
+
 static void check_held(Round *round, const Guest *g, const Need *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -153,6 +168,7 @@ void check_guests(Doctor *d)
                         }
                         check_exists(&round, g, n);
                         check_writable(&round, g, n);
+                        check_machine(&round, g, n);
                         check_held(&round, g, n);
                 }
         if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)

@@ -109,6 +109,8 @@ static int add_formats(const Guest *g, const char *volid, json_object *use)
                 formats &= need_get_formats(g, n);
                 if (r >= 0 && n->role == NEED_NVRAM)
                         r = json_add_bool01(use, "needs_file", true);
+                if (r >= 0 && need_rules_out_chains(g, n))
+                        r = json_add_bool01(use, "no_chains", true);
         }
         for (uint32_t format = 1; r >= 0 && formats != UINT32_MAX && format <= formats; format <<= 1)
                 if (formats & format)

@@ -11,8 +11,8 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
 
 /*
  * Who uses the volume, on any node. *ret is a "use": the guest, with "disk" instead of its lists, and with the
- * "formats" that it accepts besides the present one, "needs_file"?, "is_in_snapshot"?, and "followers"?: the uses of
- * other guests of its node that share a snippet or an ISO image; or
+ * "formats" that it accepts besides the present one, "needs_file"?, "no_chains"?, "is_in_snapshot"?, and
+ * "followers"?: the uses of other guests of its node that share a snippet or an ISO image; or
  * {"owner": "none", "running": 0}. "running" is 1 only if the guest has the volume attached. Unused disks and those of
  * snapshots have no "disk". -EBUSY: several guests use it, or the guard refuses to move it.
  */

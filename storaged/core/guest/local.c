@@ -309,6 +309,8 @@ static int join_conf(Guest *process, Guest *conf)
         process->owner = conf->owner;
         process->order = conf->order;
         process->has_order = conf->has_order;
+        process->has_old_machine = conf->has_old_machine;
+        process->has_old_snapshot = conf->has_old_snapshot;
         move_text(&process->id, &conf->id);
         move_text(&process->name, &conf->name);
         move_text(&process->lock, &conf->lock);

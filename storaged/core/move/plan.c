@@ -145,6 +145,19 @@ static bool check_storage(Plan *p)
         return true;
 }
 
+static bool is_machine_too_old(const Plan *p, const char *format)
+{
+        return p->use->rules_out_chains && storage_has_chains(p->to) && str_eq(format, "qcow2");
+}
+
+static bool refuse_old_machine(Plan *p)
+{
+        return refuse(p, OBSTACLE_FORMAT, "raise its machine version, or use a raw volume",
+                      "guest %s or one of its snapshots has a machine version below 10.0, which can't use qcow2 on "
+                      "storage '%s'",
+                      p->use->guest.id, p->to->id);
+}
+
 static bool guest_accepts(const Plan *p, const char *format)
 {
         return !p->use->has_formats || (p->use->formats & format_from_string(format)) || str_eq(format, p->old_format);
@@ -180,6 +193,11 @@ static bool choose_format(Plan *p)
                 p->format = "qcow2";
         else if (!wish && !has_format(p->to, p->format))
                 p->format = format_to_string(p->to->type->default_format);
+        if (is_disk && is_machine_too_old(p, p->format)) {
+                if (wish || (str_eq(p->to->id, p->from->id) && !p->stat->is_thin))
+                        return refuse_old_machine(p);
+                p->format = "raw";
+        }
         if (source_is_image(p->source) && !has_format(p->to, p->format))
                 return refuse(p, OBSTACLE_FORMAT, "choose another format or storage", "storage '%s' has no format '%s'",
                               p->to->id, p->format);
@@ -197,7 +215,7 @@ static void choose_link(Plan *p)
 
         p->is_linked = rest && *rest == ':' && strstr(rest, "base-") && !p->is_running && !p->stream &&
                        !p->source->name.is_template && type_has_op(p->to->type, SCHEMA_OP_CLONE) &&
-                       p->to->type->naming != STORAGED_NAMING_LVM &&
+                       p->to->type->naming != STORAGED_NAMING_LVM && !is_machine_too_old(p, format) &&
                        (!p->spec->format || str_eq(p->spec->format, format));
         if (p->is_linked)
                 p->format = format;

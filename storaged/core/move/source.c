@@ -58,6 +58,7 @@ int guest_use_read(json_object *o, GuestUse *ret)
                             .guest.owner = GUEST_NONE, /* also if a later release has more owners */
                             .has_disk = json_get(o, "disk"),
                             .needs_file = json_get(o, "needs_file"),
+                            .rules_out_chains = json_get(o, "no_chains"),
                             .is_in_snapshot = json_get(o, "is_in_snapshot"),
                             .has_formats = formats };
         for (size_t i = 0; i < json_count_rows(formats); i++)

@@ -37,7 +37,7 @@ typedef struct GuestUse {
         Guest guest;       /* without its needs; it is_running only if it has the volume attached */
         Need disk;         /* zeroed unless has_disk */
         bool has_disk;     /* false for an unused disk, and for one that only a snapshot has */
-        bool needs_file, is_in_snapshot;
+        bool needs_file, rules_out_chains, is_in_snapshot;
         bool has_formats;
         uint32_t formats;               /* enum storaged_format: what it accepts besides the present one */
         VEC(struct GuestUse) followers; /* other guests that share a snippet or an ISO image */

@@ -55,6 +55,20 @@ class Pve(Moving, DaemonTest):
         self.guest.writes()
         self.has_all(volid, self.guest.pull_plug(), self.data)
 
+    def test_an_old_machine_gets_no_chain(self):
+        def unbootable():
+            return [row["object"] for row in self.d.get("/nodes/n1/doctor") if row["code"] == "GUEST_MACHINE_OLD"]
+        for name in ("chains", "more"):
+            self.d.pvesm("add", "dir", name, "--path", f"{self.tmp}/{name}", "--snapshot-as-volume-chain", "1", "--force", "1")
+        for more in ("machine: pc-i440fx-9.2\n", f"[old]\nmachine: pc-i440fx-9.2\nvirtio0: {self.old}\n"):
+            self.conf.write_text(self.text(self.old) + more)
+            self.cli_refused(self.d.pvesm("move", self.old, "chains", "--format", "qcow2", check=False), text="below 10.0")
+        stopped = write_conf(self.d, 101, f"ostype: win10\nscsi0: {self.d.alloc('chains', 101, format='qcow2')}\n")
+        self.assertEqual(unbootable(), ["101"])
+        self.d.pvesm("drain", "chains", "--to", "more")
+        self.assertIn("more:101/vm-101-disk-0.raw", pathlib.Path(stopped).read_text())
+        self.assertEqual(unbootable(), [])
+
     def test_two_disks_move_and_the_old_ones_are_deleted(self):
         rows = self.d.done(self.begin(self.old, "two", format="qcow2", delete=1, **{"with": self.second}))
         self.second = rows[1]["to"]

@@ -19,6 +19,7 @@
         ",{'name':'thin','type':'boolean'},{'name':'thin-step','type':'string'}],'traits':{'flags':['chain-only']}"
 #define ON_A_SERVER ",{'name':'sparse','type':'standard'}],'actions':[{'name':'initiator','params':[]}]"
 #define MARK(members) ",'mark':{'volume':'v','from':'v','node':'n2','id':'1'," members "}"
+#define OLD_MACHINE ",'use':{'id':'100','type':'qemu','owner':'pve','no_chains':1}"
 #define RUNS(owner, disk) "'use':{'id':'100','type':'qemu','running':true,'owner':'" owner "','disk':{" disk "}}"
 
 static MoveSpec spec;
@@ -325,6 +326,17 @@ static void thin_disks_need_room_for_their_data(void **state)
         }
 }
 
+static void old_machine_gets_no_chain(void **state)
+{
+        (void) state;
+        assert_string_equal(text(plan("thin", RAW OLD_MACHINE), "format"), "raw");
+        assert_string_equal(text(plan("chains", QCOW2 OLD_MACHINE), "format"), "raw");
+        assert_string_equal(text(plan("files", QCOW2 OLD_MACHINE), "format"), "qcow2");
+        assert_string_equal(text(plan("thin", QCOW2 OLD_MACHINE ",'snapshots':['s1']"), "code"), "snapshots");
+        spec.format = "qcow2";
+        assert_string_equal(text(plan("thin", RAW OLD_MACHINE), "code"), "format");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -335,6 +347,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(thick_targets_need_the_whole_size_of_each_snapshot, setup,
                                                 play_teardown),
                 cmocka_unit_test_setup_teardown(thin_disks_need_room_for_their_data, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(old_machine_gets_no_chain, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(space_depends_on_who_copies, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(stopped_clone_stays_linked_where_its_template_is, setup, play_teardown),
         };

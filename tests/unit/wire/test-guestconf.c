@@ -162,11 +162,41 @@ static void replacing_skips_no_break_spaces(void **state)
                                     "\xa0[old]\n\xa0scsi0:\xa0to:new\xc2\xa0\n");
 }
 
+static void old_machines_are_found(void **state)
+{
+        static const struct {
+                const char *text;
+                bool is_old, has_old_snapshot;
+        } cases[] = {
+                { "ostype: l26\nmachine: q35\nmeta: creation-qemu=8.1.5" },
+                { "machine: pc-i440fx-9.2+pve1", true },
+                { "machine: viommu=intel,type=pc-q35-8.1", true },
+                { "machine: pc-q35-10.0+pve1\nostype: win11" },
+                { "ostype: w2k8", true },
+                { "machine: q35\nostype: win11\nmeta: creation-qemu=9.2.0,ctime=1", true },
+                { "ostype: win11\nmeta: ctime=1,creation-qemu=10.0.2" },
+                { "runningmachine: pc-q35-9.0+pve0", true },
+                { "[PENDING]\nmachine: virt-9.0", true },
+                { "machine: pc-q35-9.0\n[PENDING]\nmachine: q35\n[new]\nostype: l26", true },
+                { "[old]\nmachine: pc-q35-9.0\n[new]\nmachine: q35", false, true },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                AUTO(guest_deinit) Guest g = { 0 };
+
+                assert_int_equal(guestconf_read(cases[i].text, strlen(cases[i].text), &g), 0);
+                if (g.has_old_machine != cases[i].is_old || g.has_old_snapshot != cases[i].has_old_snapshot)
+                        fail_msg("%s", cases[i].text);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(replacing_skips_no_break_spaces),
                 cmocka_unit_test(replacing_changes_only_that_volume),
+                cmocka_unit_test(old_machines_are_found),
                 cmocka_unit_test(golden_files),
                 cmocka_unit_test(any_encoding),
                 cmocka_unit_test(disk_line_in_another_encoding),

@@ -111,6 +111,21 @@ export const alarms: ReasonTexts = {
     "客户机 {value} 无法启动：'{volume}'（{text}）是模板，不可写入",
     "машина {value} не може запуститися: '{volume}' ({text}) є шаблоном, у який не можна записувати",
   ],
+  GUEST_MACHINE_OLD: [
+    "Gast {value} kann nicht starten: '{volume}' ({text}) braucht Maschinenversion 10.0 oder neuer",
+    "客户机 {value} 无法启动：'{volume}'（{text}）需要 10.0 或更高的机型版本",
+    "машина {value} не може запуститися: '{volume}' ({text}) потребує версії машини 10.0 або новішої",
+  ],
+  MOVE_MACHINE_OLD: [
+    "Gast {value} oder einer seiner Snapshots hat eine Maschinenversion unter 10.0 und kann qcow2 auf '{storage}' nicht nutzen",
+    "客户机 {value} 或其某个快照的机型版本低于 10.0，无法在存储 '{storage}' 上使用 qcow2",
+    "машина {value} або один з її знімків має версію, нижчу за 10.0, і не може використовувати qcow2 у сховищі '{storage}'",
+  ],
+  DO_RAISE_MACHINE: [
+    'die Maschinenversion erhöhen oder das Format raw verwenden',
+    '请提高其机型版本，或使用 raw 卷',
+    'підвищте версію машини або використайте том raw',
+  ],
   DO_CLONE_TEMPLATE: [
     'dem Gast einen Klon davon geben oder den Gast als Vorlage kennzeichnen',
     '请为客户机改用其克隆，或将客户机标记为模板',
