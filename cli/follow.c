@@ -212,6 +212,16 @@ static int next_status(Follow *f, Answer *ret)
         return 0;
 }
 
+static int report_failure(Cli *c, json_object *status, const char *reason)
+{
+        const Answer a = { .status = (long) json_get_int(status, "error-status", 0), .message = reason };
+        const char *param = json_get_string(status, "error-param");
+
+        if (!(c->verb->flags & VERB_LIKE_SYNC))
+                return cli_error("%s", reason);
+        return param && a.status == 400 ? cli_param_error(c, param, "%s", reason) : cli_refused(c, &a);
+}
+
 static int finish(Follow *f, json_object *status, json_object **ret_result)
 {
         const char *end = json_get_string(status, "exitstatus");
@@ -220,7 +230,7 @@ static int finish(Follow *f, json_object *status, json_object **ret_result)
         progress_clear(&f->progress);
         if (!end || (!str_eq(end, "OK") && !str_skip(end, "WARNINGS"))) {
                 (void) fflush(stdout);
-                return cli_error("%s", end ? end : "the task ended without a status");
+                return report_failure(f->cli, status, end ?: "the task ended without a status");
         }
         if (ret_result)
                 *ret_result = json_object_get(result);

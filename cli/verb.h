@@ -45,13 +45,14 @@ typedef struct Param {
 } Param;
 
 enum verb_flags {
-        VERB_PVE = 1 << 0,     /* Proxmox VE has it: prefixes prefer it */
-        VERB_LISTED = 1 << 1,  /* an alias that help and completion offer */
-        VERB_OPEN = 1 << 2,    /* takes any --key value; the daemon checks them */
-        VERB_OFFLINE = 1 << 3, /* also works without a running daemon */
-        VERB_SYNC = 1 << 4,    /* asks for the result instead of a task */
-        VERB_DATA = 1 << 5,    /* prints data although it has no `show` */
-        VERB_EXACT = 1 << 6,   /* takes no prefix from an older command, and its first word has none */
+        VERB_PVE = 1 << 0,       /* Proxmox VE has it: prefixes prefer it */
+        VERB_LISTED = 1 << 1,    /* an alias that help and completion offer */
+        VERB_OPEN = 1 << 2,      /* takes any --key value; the daemon checks them */
+        VERB_OFFLINE = 1 << 3,   /* also works without a running daemon */
+        VERB_SYNC = 1 << 4,      /* asks for the result instead of a task */
+        VERB_DATA = 1 << 5,      /* prints data although it has no `show` */
+        VERB_EXACT = 1 << 6,     /* takes no prefix from an older command, and its first word has none */
+        VERB_LIKE_SYNC = 1 << 7, /* follows a task, but fails as with VERB_SYNC: 2 for a wrong parameter */
 };
 
 typedef struct Verb {

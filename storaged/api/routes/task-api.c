@@ -94,18 +94,28 @@ static void get_task(Request *r)
                 request_reply_index(r, "name", names);
 }
 
+static int add_error(json_object *status, const struct storaged_error *error)
+{
+        if (!error)
+                return 0;
+        return json_add_int(status, "error-status", request_status_of(error->code))
+                       ?: json_add_string(status, "error-param", error->param[0] ? error->param : NULL);
+}
+
 /* Also called when a wait ends, by a change or by its timeout. */
 static void reply_status(void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Request *r = userdata;
-        json_object *status = NULL;
+        AUTO_JSON *status = NULL;
         int n = task_store_status(r->core->tasks, request_get(r, "upid"), &status, &err);
 
+        if (n >= 0 && add_error(status, task_store_get_error(r->core->tasks, request_get(r, "upid"))) < 0)
+                n = error_set(&err, -ENOMEM, "out of memory");
         if (n < 0)
                 request_fail(r, n, &err);
         else
-                request_reply_take(r, status);
+                request_reply_take(r, TAKE(status));
 }
 
 static void get_status(Request *r)

@@ -156,6 +156,13 @@ int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64
         return 0;
 }
 
+const struct storaged_error *task_store_get_error(TaskStore *s, const char *upid)
+{
+        const Task *t = task_store_find(s, upid);
+
+        return t ? t->error : NULL;
+}
+
 int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct storaged_error *err)
 {
         const Task *t = task_store_find(s, upid);

@@ -33,9 +33,10 @@ struct Task {
         uint64_t done, total;
         char phase[24]; /* of the progress, or "" */
         json_object *result;
-        const char *step;    /* borrowed; NULL: unknown */
-        json_object *object; /* {"type", "id"}; NULL: what its type and id imply */
-        json_object *steps;  /* [{"name", "state"}], or NULL */
+        struct storaged_error *error; /* why it has failed, or NULL */
+        const char *step;             /* borrowed; NULL: unknown */
+        json_object *object;          /* {"type", "id"}; NULL: what its type and id imply */
+        json_object *steps;           /* [{"name", "state"}], or NULL */
         bool is_unstoppable;
         void (*cancel)(void *userdata);
         void *cancel_userdata;

@@ -49,6 +49,7 @@ Task *task_record_free(Task *t)
         free(t->exit_status);
         (void) json_object_put(t->object);
         (void) json_object_put(t->steps);
+        free(t->error);
         (void) json_object_put(t->result);
         free(t);
         return NULL;
@@ -334,6 +335,8 @@ void task_finish(Task *t, const struct storaged_error *err)
         if (!t->is_running)
                 return;
         (void) fault_point("task.before-end");
+        if (err && (t->error = malloc(sizeof(*err))))
+                *t->error = *err;
         task_end(t, exit_status_of(t, err));
         s->n_ok += !err;
         s->n_failed += !!err;

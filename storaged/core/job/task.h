@@ -77,6 +77,8 @@ typedef struct TaskFilter {
 int task_store_list(TaskStore *s, const TaskFilter *f, json_object **ret, uint64_t *ret_total,
                     struct storaged_error *err);
 int task_store_status(TaskStore *s, const char *upid, json_object **ret, struct storaged_error *err);
+/* Borrowed. NULL unless the task has failed since the daemon started. */
+const struct storaged_error *task_store_get_error(TaskStore *s, const char *upid);
 /* `n` counts from 1. */
 typedef void (*task_line_fn)(void *userdata, uint64_t n, const char *text);
 int task_store_read_log(TaskStore *s, const char *upid, uint64_t start, uint64_t limit, task_line_fn fn, void *userdata,

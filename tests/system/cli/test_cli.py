@@ -242,7 +242,8 @@ class Verbs(DaemonTest):
         self.assertEqual(qemu_img_info(file)["virtual-size"], 4 * MiB)
         self.d.pvesm("resize", "st:100/vm-100-disk-0.qcow2", "+1M")
         self.assertEqual(qemu_img_info(file)["virtual-size"], 5 * MiB)
-        self.cli_refused(self.d.pvesm("resize", "st:100/vm-100-disk-0.qcow2", "1M", check=False))
+        self.cli_refused(self.d.pvesm("resize", "st:100/vm-100-disk-0.qcow2", "1M", check=False), 2, "size: ")
+        self.cli_refused(self.d.pvesm("resize", "st:100/vm-100-disk-9.qcow2", "1M", check=False), 255)
         self.assertEqual(qemu_img_info(file)["virtual-size"], 5 * MiB)
         qemu_write(file, 0x5A, 0, 65536, "qcow2")
         self.d.add_dir("tt")
@@ -252,6 +253,10 @@ class Verbs(DaemonTest):
         self.assertTrue(qemu_reads(self.d.path(copied[0]), 0x5A, 0, 65536, copied[0].rsplit(".", 1)[1]))
         self.d.pvesm("rename", "st:100/vm-100-disk-0.qcow2", "--vmid", "300")
         self.assertEqual(self.d.volids("st"), ["st:300/vm-300-disk-0.qcow2"])
+
+    def test_a_template_of_a_template_is_a_wrong_parameter(self):
+        template = self.d.pvesm("template", self.d.alloc("st")).out.strip()
+        self.cli_refused(self.d.pvesm("template", template, check=False), 2, "already a template")
 
     def test_snapshot_verbs(self):
         vol = "st:100/vm-100-disk-0.qcow2"
