@@ -694,14 +694,21 @@ class StoryResult(unittest.TestResult):
             test.discard()
 
 
-def enter_namespace():
-    """Runs the file again in a network and mount namespace of its own, with nothing but loopback."""
-    if os.environ.get("STORAGED_TEST_NAMESPACE") == "1":
-        return
+def in_namespaces(argv, has_network=True):
+    """The command in a process namespace of its own. storaged's scans of /proc then cost the same beside other tests, and all that the
+    command starts ends with it. `has_network` adds a network with nothing but loopback."""
     # What is killed leaves its shared memory behind: Corosync 16 MB each time.
-    inside = 'ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && exec "$@"'
-    os.environ["STORAGED_TEST_NAMESPACE"] = "1"
-    os.execvp("unshare", ["unshare", "-n", "-m", "sh", "-c", inside, "sh", sys.executable, *sys.argv])
+    setup = "ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && " if has_network else ""
+    return ["unshare", "--pid", "--kill-child", "--mount-proc", *["--net"] * has_network, "sh", "-c", setup + 'exec "$@"', "sh",
+            sys.executable, "-IS", os.path.join(REPO, "tests/lib/init.py"), str(os.getpid()), *argv]
+
+
+def enter_namespace(has_network=True):
+    """Runs the file again in namespaces of its own."""
+    mark = "STORAGED_TEST_NAMESPACE" if has_network else "STORAGED_TEST_PROCESSES"
+    if os.environ.get(mark) != "1":
+        os.environ.update({mark: "1", "STORAGED_TEST_PROCESSES": "1"})
+        os.execvp("unshare", in_namespaces([sys.executable, *sys.argv], has_network))
 
 
 def is_named(case, method, words):
@@ -709,8 +716,9 @@ def is_named(case, method, words):
 
 
 def main(namespace=False):
-    if namespace and IS_ROOT and shutil.which("unshare"):
-        enter_namespace()
+    # The nodes of a lab have kernels of their own, and `lab run` must reach them from outside.
+    if IS_ROOT and shutil.which("unshare") and (namespace or not os.path.basename(sys.argv[0]).startswith("lab_")):
+        enter_namespace(has_network=namespace)
     # An idle terminal or an administrator's locale must not change what the programs print.
     os.environ.update(LC_ALL="C.UTF-8", TZ=os.environ.get("TZ", "UTC"))
     random.seed(seed())

@@ -51,9 +51,10 @@ def group_members(pgid, zombies=False):
     return members
 
 
-def boot_id():
+def pid_space():
+    """A process id means something only in one boot, and in one namespace."""
     with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as f:
-        return f.read().strip()
+        return f"{f.read().strip()} {os.readlink('/proc/self/ns/pid')}"
 
 
 def run(argv, check=True, **kwargs):
@@ -131,17 +132,18 @@ class Lab:
     def own(self):
         """The calling program is this lab's owner from now on: when it is gone, `lab sweep` ends the lab."""
         os.makedirs(self.dir, exist_ok=True)
-        with open(os.path.join(self.dir, "owner.json"), "w", encoding="utf-8") as f:
-            json.dump([os.getpid(), start_time(os.getpid()), boot_id()], f)
+        path = os.path.join(self.dir, "owner")
+        fcntl.flock(os.open(path + ".new", os.O_RDONLY | os.O_CREAT, 0o644), fcntl.LOCK_EX)  # until the program ends
+        os.replace(path + ".new", path)
 
     def is_orphan(self):
-        """Whether it had an owner, and that is gone."""
+        """Whether it had an owner, and that is gone. A lock tells that across process namespaces, too."""
         try:
-            with open(os.path.join(self.dir, "owner.json"), encoding="utf-8") as f:
-                pid, started, boot = json.load(f)
-        except (FileNotFoundError, ValueError):
+            with open(os.path.join(self.dir, "owner"), "rb") as f:
+                fcntl.flock(f, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except (FileNotFoundError, BlockingIOError):
             return False
-        return boot != boot_id() or start_time(pid) != started
+        return True
 
     # --- settings, decided at `up`
     @property
@@ -191,7 +193,7 @@ class Lab:
 
     def record(self, name, pid):
         """From now on `down` ends this process and its group."""
-        self._with_processes(lambda t: t.update({name: [pid, start_time(pid), boot_id()]}))
+        self._with_processes(lambda t: t.update({name: [pid, start_time(pid), pid_space()]}))
 
     def forget(self, name):
         self._with_processes(lambda t: t.pop(name, None))
@@ -216,7 +218,7 @@ class Lab:
     def processes(self):
         """{name: (pid, start time)} of all that is recorded, run or not."""
         return self._with_processes(lambda t: {name: tuple(row[:2]) for name, row in t.items()
-                                               if row[2:] in ([], [boot_id()])})
+                                               if row[2:] in ([], [pid_space()])})
 
     def pid(self, name):
         """The recorded process if it still is that one, else None."""
