@@ -100,7 +100,7 @@ class Identity(ClusterCase):
         self.is_refused("was removed from the cluster")
 
     def test_beside_a_member_of_the_first_release(self):
-        built = subprocess.run([os.path.join(REPO, "tests/upgrade/first-release")], capture_output=True, text=True, check=False)
+        built = subprocess.run([os.path.join(REPO, "tests/upgrade/release"), "first"], capture_output=True, text=True, check=False)
         if built.returncode == 77:
             self.skipTest(built.stderr.strip())
         self.assertEqual(built.returncode, 0, built.stderr)

@@ -10,12 +10,12 @@ from harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
 
 def first_release(*more):
     """The folder with its programs, those named too; skips the test where they can't be had."""
-    argv = [os.path.join(REPO, "tests/upgrade/first-release"), *more]
+    argv = [os.path.join(REPO, "tests/upgrade/release"), "first", *more]
     r = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if r.returncode == 77:
         raise unittest.SkipTest((r.stderr.strip().splitlines() or ["the first release can't be built"])[-1])
     if r.returncode:
-        raise AssertionError(f"tests/upgrade/first-release ended with {r.returncode}: {r.stderr[-2000:]}")
+        raise AssertionError(f"tests/upgrade/release ended with {r.returncode}: {r.stderr[-2000:]}")
     return r.stdout.strip()
 
 
