@@ -16,13 +16,12 @@ PATIENCE = 900
 class Counter:
     """The guest; its disk is a block device that the caller has made active on the node."""
 
-    def __init__(self, lab, name, disk, port=4444, is_paced=False):
+    def __init__(self, lab, name, disk, port=4444):
         self.lab, self.name, self.disk, self.port = lab, name, disk, port
-        self.program = f"GUEST_PACED=1 {GUEST}" if is_paced else GUEST
         self.n = 0  # the node it runs on
 
     def _guest(self, n, *words, seconds=120):
-        return node.must(self.lab, n, f"{self.program} {' '.join(map(node.quote, words))}", timeout=seconds).strip()
+        return node.must(self.lab, n, f"GUEST_PACED=1 {GUEST} {' '.join(map(node.quote, words))}", timeout=seconds).strip()
 
     def start(self, n):
         self._guest(n, "start", self.name, self.disk)

@@ -81,7 +81,7 @@ class TargetStory:
 
     def check_migration(self, volume, path):
         self.sh(f"pvesm activate {volume}")
-        guest = Counter(self.lab, "counter", path, is_paced=True)
+        guest = Counter(self.lab, "counter", path)
         guest.start(1)
         self.refused(f"pvesm activate {volume}", "n1", 2)
         self.refused(f"pvesm free {volume}", "n1|support", 2)

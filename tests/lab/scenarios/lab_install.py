@@ -300,7 +300,7 @@ class ThreeNodes(InstallCase):
         self.assertEqual(self.volumes("san", 2), ["san:vm-100-disk-0"])
 
     def guest_migrates(self, source=1, target=2):
-        volume, guest = "san:vm-100-disk-0", Counter(self.lab, "counter", "/dev/san/vm-100-disk-0", is_paced=True)
+        volume, guest = "san:vm-100-disk-0", Counter(self.lab, "counter", "/dev/san/vm-100-disk-0")
         self.sh(f"pvesm activate {volume}", source)
         guest.start(source)
         self.sh(f"pvesm migrate prepare {volume} --target n{target}", source)

@@ -138,7 +138,7 @@ class Tgt(IscsiCase):
         for volume in VOLUME, VOLUME.replace("san", "too"), f"twin:{san.wwid(1)}":
             self.sh(f"pvesm activate {volume}")
             self.assertEqual(located(), [volume] * 2)
-            guest = Counter(self.lab, "either", self.sh(f"pvesm path {volume}"), is_paced=True)
+            guest = Counter(self.lab, "either", self.sh(f"pvesm path {volume}"))
             guest.start(1)
             self.refused(f"pvesm deactivate {volume}", "in use")
             guest.end(1)
@@ -223,7 +223,7 @@ class Tgt(IscsiCase):
     def guest_on_another_path(self):
         """Without a map, udev's link leads to the path that had the last event."""
         path = self.sh(f"pvesm path {VOLUME}")
-        guest, opened = Counter(self.lab, "bare", path, is_paced=True), self.sh(f"realpath {path}")
+        guest, opened = Counter(self.lab, "bare", path), self.sh(f"realpath {path}")
         guest.start(1)
         self.sh(f"udevadm trigger -w $(realpath /dev/disk/by-path/*-lun-1 | grep -vx {opened})")
         self.assertNotEqual(self.sh(f"realpath {path}"), opened)
@@ -323,7 +323,7 @@ class Cluster(IscsiCase):
         self.sh("sed -i s/:N1/:n3/ /etc/iscsi/initiatorname.iscsi", 3)
 
     def guest_migrates_on_a_lun(self):
-        guest = Counter(self.lab, "counter", self.sh(f"pvesm activate {VOLUME} > /dev/null; pvesm path {VOLUME}"), is_paced=True)
+        guest = Counter(self.lab, "counter", self.sh(f"pvesm activate {VOLUME} > /dev/null; pvesm path {VOLUME}"))
         guest.start(1)
         self.refused(f"pvesm activate {VOLUME}", "n1", 2)
         self.sh("pvesm add multipath twin --content images")

@@ -33,7 +33,7 @@ class Smoke(FenceWords, Moves, LabCase):
 
     def test_2_a_guest_migrates_live(self):
         volume = self.alloc(1, 200, "4M")
-        guest = Counter(self.lab, "counter", f"/dev/ibm/{volume.split(':')[1]}", is_paced=True)
+        guest = Counter(self.lab, "counter", f"/dev/ibm/{volume.split(':')[1]}")
         self.pvesm(1, f"activate {volume}")
         guest.start(1)
         guest.moves(1, "start")
