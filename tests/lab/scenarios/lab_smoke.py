@@ -1,21 +1,32 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The main job on three nodes with a LUN, DLM and NFS, in one boot: allocate, migrate, move, fence, take over. Every run of CI has it."""
+"""The main job on three nodes with a LUN, DLM and NFS, in one boot: allocate, migrate, move, fence, take over.
+
+Then a thin disk grows, takes a snapshot, migrates and fails over. This lab is part of the gate."""
 import json
 import os
+import shlex
+import shutil
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
+import pveplugin
+from harness import REPO, main, wait_until
 from labcase import LabCase
-from labfence import ALL, FenceWords
-from labguest import PATIENCE, Counter, Guest
+from labfence import ALL
+from labguest import GUEST, PATIENCE, Counter, Guest
+from labha import HaWords
 from labkit import cluster, nfs
 from labmigrate import Moves
 from laboracle import finds
 
+THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
+# The guest begins again at its first number, so the unit counts what is on the disk before that.
+UNIT = f"{GUEST} count {DEVICE} > /run/found && {GUEST} start thin {DEVICE}\n"
 
-class Smoke(FenceWords, Moves, LabCase):
+
+class Smoke(HaWords, Moves, LabCase):
     KIND = "sm"
     UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--nfs", "--storaged")
 
@@ -64,6 +75,63 @@ class Smoke(FenceWords, Moves, LabCase):
         self.assertEqual([self.writable_paths(n) for n in ALL], [4, 4, 0])
         self.take_over(volume, oracle)
         self.assertEqual(finds(bystander.end()), {})
+        self.fault("power-cut", 3)
+        self.fault("path-up", 3, 1)
+        self.boot_and_unfence()
+
+    def wait_growth(self, n):
+        def size():
+            return int(self.must(n, f"blockdev --getsize64 {DEVICE}"))
+        before = size()
+        wait_until(lambda: size() > before, f"the thin disk grows on n{n}", PATIENCE, 1)
+
+    def plugin(self, n, function, env=""):
+        call = (function, [THIN])
+        said = self.must(n, f"{env} {shlex.join(pveplugin.command(call, top='/share/plugin'))}", timeout=PATIENCE)
+        pveplugin.result_of(pveplugin.outcomes(said)[0], call)
+
+    def test_5_a_thin_disk_grows_takes_a_snapshot_and_migrates_by_the_plugin(self):
+        for folder in ("pve", "tests/pve"):
+            shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}")
+        self.pvesm(1, "set ibm --thin 1 --thin-step 16")
+        self.assertEqual(self.alloc(1, 500, "1T"), THIN)
+        source, target = (f"/etc/pve/nodes/n{n}/qemu-server/500.conf" for n in (1, 3))
+        self.must(1, f"cd /etc/pve && mkdir -p priv/storaged/managed nodes/n1/qemu-server nodes/n3/qemu-server && : > priv/storaged/managed/ibm && "
+                     f"echo virtio0: {THIN} > {source}")
+        guest = Counter(self.lab, "thin", DEVICE)
+        self.plugin(1, "activate_volumes")
+        guest.start(1)
+        self.wait_growth(1)
+        self.must(1, "pvesm guest snapshot add 500 monday", timeout=PATIENCE)
+        in_snapshot = int(self.must(1, f"{GUEST} count /dev/ibm/snap_vm-500-disk-0_monday.qcow2"))
+        self.must(1, f"pvesm guest snapshot remove 500 monday && echo lock: migrate >> {source}", timeout=PATIENCE)
+        self.plugin(3, "activate_volumes", "PVE_MIGRATED_FROM=n1")
+        guest.wait_incoming(3)
+        guest.migrate(3)
+        self.assertEqual(self.must(1, f"mv {source} {target} && cat /run/thin.serial"), "")
+        self.plugin(1, "deactivate_volumes")
+        self.must(3, f"echo virtio0: {THIN} > {target} && {GUEST} writes thin", timeout=PATIENCE)
+        guest.end(3)
+        self.assertEqual(self.must(3, f"rm {target} && cat /run/thin.serial"), "")
+        self.assertTrue(0 < in_snapshot < guest.count(3))
+        self.plugin(3, "deactivate_volumes")
+
+    def test_6_ha_restarts_its_guest_after_a_power_cut(self):
+        def runs(n):
+            return self.on(n, "test -S /run/thin.qmp")[0] == 0
+        self.begin(watchdog_s=30)
+        Path(self.lab.share, "units/thin.service").write_text(UNIT)
+        self.must(1, "mkdir -p /etc/pve/ha")
+        self.put("ha/groups.cfg", "group: home\n\tnodes n3:2,n1:1\n\trestricted 1\n")
+        self.put("ha/resources.cfg", f"unit: thin.service\n\tgroup home\n\tvolumes {THIN}\n")
+        wait_until(lambda: runs(3), "the guest runs on n3", PATIENCE, 2)
+        self.must(3, f"{GUEST} writes thin")
+        before = int(self.must(3, "cat /run/found"))
+        self.fault("power-cut", 3)
+        wait_until(lambda: runs(1), "the guest runs on n1", PATIENCE, 2)
+        self.assertGreaterEqual(int(self.must(1, "cat /run/found")), before)
+        self.assertEqual(self.must(1, f"{GUEST} writes thin > /dev/null && cat /run/thin.serial"), "")
+        self.assertTrue(self.is_reserved())
 
 
 if __name__ == "__main__":
