@@ -297,6 +297,12 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                             "lvcreate -y %s -Wy -Zy -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s",
                             vg_is_shared(&l->state) ? "-aey" : "-ay", name, (unsigned long long) bytes, vmid, options,
                             l->vg);
+        if (r == -ENOSPC && strstr(options, THIN_TAG) && bytes <= 2 * l->thin_step)
+                return error_set(err, r,
+                                 "storage \"%s\": volume group \"%s\" has %llu MiB free, but thin disk %s starts with "
+                                 "%llu MiB; extend the group, or lower thin-step",
+                                 l->storage, l->vg, (unsigned long long) (l->state.free / MIB), name,
+                                 (unsigned long long) ((bytes + MIB - 1) / MIB));
         if (r == -ENOSPC)
                 return error_set(err, r,
                                  "storage \"%s\": volume group \"%s\" has %llu MiB free, but volume %s needs %llu MiB",

@@ -93,7 +93,8 @@ class Smoke(HaWords, Moves, LabCase):
     def test_5_a_thin_disk_grows_takes_a_snapshot_and_migrates_by_the_plugin(self):
         for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}")
-        self.pvesm(1, "set ibm --thin 1 --thin-step 16")
+        self.refused(1, "pvesm set ibm --thin 1 && pvesm alloc ibm 500 '' 1T", "lower thin-step")
+        self.pvesm(1, "set ibm --thin-step 16")
         self.assertEqual(self.alloc(1, 500, "1T"), THIN)
         source, target = (f"/etc/pve/nodes/n{n}/qemu-server/500.conf" for n in (1, 3))
         self.must(1, f"cd /etc/pve && mkdir -p priv/storaged/managed nodes/n1/qemu-server nodes/n3/qemu-server && : > priv/storaged/managed/ibm && "
