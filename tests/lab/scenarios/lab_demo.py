@@ -26,6 +26,9 @@ class Demo(unittest.TestCase):
         form = urllib.parse.urlencode({"username": user, "password": password}).encode()
         with opener.open(urllib.parse.urljoin(address, "/api2/json/access/ticket"), form, timeout=120) as answer:
             self.assertEqual(json.load(answer)["data"]["username"], user)
+        self.assertLess(out.index(f"address   {address}"), out.index("pvesm add lvm ibm"))
+        self.assertLess(out[:out.index(address)].count("\n"), 40)
+        run(f"{REPO}/tools/demo", "--chapter", "60-separate", env=dict(os.environ, DEMO_LAB=name), timeout=3000)
 
     @needs_root()
     def test_on_one_machine(self):
