@@ -99,11 +99,11 @@ class StaleTable:
 
 
 class Monitor:
-    """A connection to a QMP socket."""
+    """A connection to a QMP socket: a path, or (host, port)."""
 
     def __init__(self, path):
         self.events = []
-        with socket.socket(socket.AF_UNIX) as s:
+        with socket.socket(socket.AF_INET if isinstance(path, tuple) else socket.AF_UNIX) as s:
             s.connect(path)
             s.settimeout(PATIENCE)
             self.file = s.makefile("rwb")  # in text mode, a write would drop the events that were read ahead

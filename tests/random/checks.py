@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The promises. No check asks storaged: they read images and files, and listen to the guests."""
+import os
+import re
+import tempfile
+import time
+
+import model
+from harness import run
+from model import Violation
+from namespaces import NODES
+from owners import Refused, format_of
+from world import storage_of
+
+UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
+
+
+def insist(seconds, check, *args):
+    """For what storaged repairs by itself: the check must pass within that time."""
+    end, pause = time.monotonic() + seconds, 0.05
+    while True:
+        is_last = time.monotonic() >= end
+        try:
+            return check(*args)
+        except Violation:
+            if is_last:
+                raise
+        time.sleep(pause)
+        pause = min(2 * pause, 20)
+
+
+# --- safe
+
+def witness_is_content(w):
+    if w.witness.complaints:
+        raise Violation(*w.witness.complaints[0])
+
+
+def image_holds(w, check, what, path, states, is_instant=True, options=()):
+    """`path` is one on this machine. `states` is called after the reading, so that it includes what was written meanwhile."""
+    with tempfile.NamedTemporaryFile(dir="/dev/shm") as raw:
+        done = run("qemu-img", "convert", "-U", "-f", format_of(path), *options, path, raw.name, check=False, timeout=w.patience)
+        stamps = [model.stamp_of(os.pread(raw.fileno(), model.SECTOR, slot * model.SECTOR * w.site.spacing)) for slot in range(model.SLOTS)]
+    if done.rc:
+        raise Violation(check, f"{what} can't be read: {done.err.strip()}")
+    w.witness.catch_up()
+    reasons = [model.mismatch(state, stamps, is_instant) for state in states()]
+    if all(reasons):
+        raise Violation(check, f"{what}: {reasons[0]}")
+
+
+def no_write_is_lost(w):
+    """On the images that the guest's next start would open."""
+    guest = w.guest
+    if not guest.look():
+        raise Violation("still-defined", "the guest is defined on no node")
+    for letter, disk in w.disks.items():
+        if letter not in guest.volumes:
+            raise Violation("still-defined", f"the configuration lacks disk {letter}")
+        is_stopped, states = not guest.nodes, disk.watch()
+        image_holds(w, "no-write-lost", f"disk {letter}", w.site.host_path(guest.home, guest.path(letter)), states, is_stopped)
+
+
+def snapshots_are_unchanged(w):
+    for letter, disk in w.disks.items():
+        path = w.path_of(w.overlays.get(letter) or w.guest.volumes[letter])
+        for name, states in disk.snapshots.items():
+            layer = w.site.host_path(w.guest.home, w.site.snapshot_path(path, name))
+            image, options = (layer, ()) if os.path.exists(layer) else (w.site.host_path(w.guest.home, path), ("-l", f"snapshot.name={name}"))
+            image_holds(w, "true-copy", f"snapshot {name} of disk {letter}", image, lambda states=states: states, options=options)
+
+
+def appearance(w):
+    """What a refusal must leave as it was. The model covers the data."""
+    w.guest.look()
+    return {f"the guest's home n{w.guest.home}", *(f"disk {letter} on {volume}" for letter, volume in w.guest.volumes.items()),
+            *(f"QEMU on n{n}" for n in w.guest.nodes), *w.site.images()}
+
+
+def nothing_has_changed(w, before):
+    if (after := appearance(w)) != before:
+        raise Violation("clean-refusal", f"gone: {sorted(before - after)}; new: {sorted(after - before)}")
+
+
+def nothing_has_crashed(site):
+    if found := re.search(r"^.*(ERROR: \w+Sanitizer|runtime error:|Assertion .* failed).*(\n.*){0,12}", site.logs(), re.M):
+        raise Violation("no-crash", found[0])
+
+
+# --- alive
+
+def guest_writes(w, guest, check="keeps-running", rounds=2):
+    w.witness.catch_up()
+    before, end = w.witness.reports.copy(), time.monotonic() + w.patience
+    while silent := [letter for letter in guest.volumes if w.witness.reports[guest.name, letter] < before[guest.name, letter] + rounds]:
+        witness_is_content(w)
+        if not guest.nodes and not guest.should_run and check == "keeps-running":
+            return
+        if time.monotonic() > end:
+            raise Violation(check, f"{guest.name} does not write to disk {silent[0]}" if guest.nodes else f"{guest.name} does not run")
+        time.sleep(0.05)
+    witness_is_content(w)
+
+
+def unrelated_guest_starts(w):
+    """At the first try, on a healthy node, and on a storage that the sick node uses."""
+    n, guest = w.healthy(), w.new_guest(200, "bystander")
+    w.wait_quorum(n)
+    storage = next((name for name in map(storage_of, w.guest.volumes.values()) if name in ("one", "two")), None)
+    if not storage or w.has_unfinished_drain:
+        return
+    try:
+        with w.site.spare_volume(storage) as name:
+            guest.define(n, {"z": f"{w.ids[storage]}:{name}"})
+            guest.start()
+            guest_writes(w, guest, "others-start")
+            guest.stop()
+            guest.undefine()
+    except Refused as e:
+        raise Violation("others-start", f"while n{w.sick} is sick, an unrelated guest fails on n{n}: {e}") from None
+
+
+def guest_fails_over(w):
+    guest = w.guest
+    if guest.has_ha and guest.should_run and not w.site.is_on(w.sick) and "typo" not in w.cures and not w.has_local_disk():
+        guest_writes(w, guest, "fails-over")
+
+
+def guest_starts(w):
+    w.guest.look()
+    try:
+        if not w.guest.nodes:
+            w.guest.start()
+    except Refused as e:
+        raise Violation("starts-again", str(e)) from None
+
+
+def healthy_nodes_stay_up(w):
+    if innocent := set(w.site.resets) - w.were_sick:
+        raise Violation("no-reset", f"n{min(innocent)} was reset without a fault")
+    for n in NODES:
+        if w.peek(n, "kill -0 $(cat /run/storaged.pid)") is None:
+            raise Violation("no-crash", f"storaged has ended on n{n}")
+
+
+def no_work_is_left(w):
+    for n in NODES:
+        if left := w.peek(n, f"find {UNFINISHED} -mindepth 1 '(' -type f -o -path '*/lock/*' ')' ! -path '*/lock/*ha[-_]*' 2> /dev/null; true"):
+            raise Violation("nothing-left", f"n{n} has {' '.join(left.split())}")

@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What goes wrong. All faults hit one node, until the step `end`. They are verbs in the table of operations.py."""
+import contextlib
+import time
+
+from model import Violation
+from operations import LIBVIRT, VERBS, on_files, stopped, unlocked, verb, without_ha
+from owners import Refused
+from world import storage_of
+
+REACTION_SECONDS = 30  # until an administrator acts on a node that has booted
+
+
+def victim(w, step):
+    return w.sick or w.node_of(step)
+
+
+def is_on(w, step):
+    return w.site.is_on(victim(w, step))
+
+
+def is_off(w, step):
+    return not is_on(w, step)
+
+
+def is_new(w, step):
+    return step.verb not in w.cures
+
+
+def is_serving(w, step):
+    return step.service in w.site.services and step.service not in w.cures
+
+
+def fault(*needs, words="there", weight=0.5, **more):
+    return verb(*needs, words=words, weight=weight, is_fault=True, **more)
+
+
+def sicken(w, step, name, cure):
+    """Returns the node. `cure` is called with it."""
+    n = w.sick = victim(w, step)
+    w.were_sick.add(n)
+    w.n_faults += 1
+    w.cures[name] = lambda: cure(n)
+    return n
+
+
+def end_service(w, n, service, signal):
+    w.sh(n, f"p=$(cat /run/{service}.pid); kill -{signal} $p; while [ -e /proc/$p/fd/0 ]; do sleep 0.05; done", shown=f"killall -{signal} {service}")
+
+
+def start_service(w, n, service, env=""):
+    w.tell(f"n{n}$ {env} {service} &".replace("  ", " "))
+    if w.peek(n, f"[ -e /proc/$(cat /run/{service}.pid)/fd/0 ]") is None:  # or a watchdog has reset the node
+        w.site.start(n, service, env)
+
+
+def restart_storaged(w, n, env=""):
+    end_service(w, n, "storaged", "TERM")
+    start_service(w, n, "storaged", env)
+
+
+def arm_crash(w, step):
+    """`crash=N` kills the process that passes the verb's fault points for the Nth time."""
+    n = sicken(w, step, "storaged", lambda n: restart_storaged(w, n))
+    restart_storaged(w, n, "STORAGED_FAULTS=" + ",".join(f"{point}*=kill@{step.crash}" for point in VERBS[step.verb].points))
+    w.peek(n, "timeout 10 sh -c 'until pvesm task list --node n$0; do sleep 0.1; done' " + str(w.healthy()))
+
+
+@fault(lambda w, step: not w.sick, is_serving, words="there service")
+def restart(w, step, hold):
+    """As the upgrade of a package does."""
+    n = sicken(w, step, step.service, lambda n: start_service(w, n, step.service))
+    end_service(w, n, step.service, "TERM")
+    w.cures.pop(step.service)()
+
+
+@fault(is_on, is_serving, words="there service", weight=1.5)
+def kill(w, step, hold):
+    end_service(w, sicken(w, step, step.service, lambda n: start_service(w, n, step.service)), step.service, "KILL")
+
+
+@fault(is_on, is_serving, words="there service")
+def freeze(w, step, hold):
+    pid = f"$(cat /run/{step.service}.pid)"
+    w.sh(sicken(w, step, step.service, lambda n: w.sh(n, f"kill -CONT {pid}")), f"kill -STOP {pid}")
+
+
+@fault(is_on, is_new, on_files)
+def split(w, step, hold):
+    n = sicken(w, step, "split", lambda n: w.site.connect(n, True))
+    w.tell(f"# n{n} loses the cluster's network")
+    w.site.connect(n, False)
+    w.wait_quorum(w.healthy())
+
+
+@fault(is_on, weight=1.5)
+def power_cut(w, step, hold):
+    def boot(n):
+        w.tell(f"# n{n} boots")
+        w.site.boot(n)
+        w.guest.look()
+        w.guest.should_run |= w.guest.has_autostart and w.guest.home == n
+
+    w.cures = {name: cure for name, cure in w.cures.items() if name in ("split", "typo", "full-disk")}
+    n = sicken(w, step, "power-cut", boot)
+    w.tell(f"# n{n} loses its power")
+    if n in w.guest.nodes:
+        w.guest.should_run &= w.guest.has_ha
+        w.has_backup = False
+    w.site.power_cut(n)
+    w.witness.forget_node(n)
+    w.wait_quorum(w.healthy())
+
+
+@fault(is_on, is_new, on_files)
+def dead_mount(w, step, hold):
+    """A FUSE mount without a server covers the storage. Files that are open stay usable."""
+    folder = f"{w.site.top}/{storage_of(min(w.guest.volumes.items())[1])}"
+    n = sicken(w, step, "dead-mount", lambda n: w.peek(n, f"umount -c -l {folder} && kill $(cat /run/dead-mount.pid)"))
+    w.sh(n, f"exec 3<> /dev/fuse && mount -i -c -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 dead {folder} && "
+            "{ sleep infinity & echo $! > /run/dead-mount.pid; }", shown=f"# {folder} hangs")
+
+
+@fault(is_on, is_new, on_files)
+def full_disk(w, step, hold):
+    filler = f"{w.site.top}/n{victim(w, step)}/disk/filler"
+    w.sh(sicken(w, step, "full-disk", lambda n: w.peek(w.healthy(), f"rm {filler}")), f"! cat /dev/zero > {filler}", shown="# its root disk is full")
+
+
+@fault(lambda w, step: not w.sick, on_files)
+def wrong_clock(w, step, hold):
+    n = sicken(w, step, "storaged", lambda n: restart_storaged(w, n))
+    restart_storaged(w, n, f"CLOCK=:$KIT/clock.so CLOCK_WRONG_BY={w.put('clock', '7200')}")
+
+
+@fault(lambda w, step: w.guest.has_ha, is_new, words="", owners=LIBVIRT)
+def typo(w, step, hold):
+    """In HA's list of resources."""
+    def replace(old, new):
+        w.wait_quorum(w.healthy())
+        w.sh(w.healthy(), f"f=/etc/pve/ha/resources.cfg; sed 's/^{old}/{new}/' $f > $f.tmp && mv $f.tmp $f")
+    sicken(w, step, "typo", lambda n: replace("vm ", "vm: "))
+    replace("vm: ", "vm ")
+
+
+# --- what administrators do about a dead node
+
+@fault(is_off, is_new, without_ha, words="", weight=6, routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step"))
+def fence(w, step, hold):
+    def unfence(n):
+        w.wait_linked()
+        if w.guest.has_autostart:
+            time.sleep(REACTION_SECONDS)
+        w.tell(f"n{w.healthy()}$ pvesm unfence n{n}")
+        w.wait_for(w.healthy(), f"pvesm unfence n{n}", "starts-again", f"pvesm unfence n{n}")
+
+    n = sicken(w, step, "fence", unfence)
+    with contextlib.suppress(Refused):  # a directory can't fence, but the node is barred all the same
+        w.sh(w.healthy(), f"pvesm fence n{n}")
+
+
+@fault(is_off, stopped, unlocked, lambda w, step: w.guest.home == w.sick and not w.has_local_disk(), words="", owners=("qemu", "pve"), weight=6)
+def take_over(w, step, hold):
+    n, dead = w.healthy(), w.sick
+    w.guest.move_conf(dead, n)
+    try:
+        for volume in w.guest.volumes.values():
+            command = f"pvesm activate {volume} --force 1 --dead-node n{dead}"
+            w.sh(n, f"timeout {2 * w.patience - 10} sh -c 'until {command}; do sleep 3; done'", shown=command)  # until it counts as gone
+    except Refused as e:
+        raise Violation("starts-again", f"the disks of dead n{dead} can't be taken over: {e}") from None

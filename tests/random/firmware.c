@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The guest of the random tests. It takes the place of the BIOS, so it boots in milliseconds. It drives the virtio
+ * disks in four PCI slots, also those that are hot-plugged.
+ *
+ * A round is LANES writes in flight at once, then a flush. Each sector holds the round's number and the incarnation,
+ * which is new for each boot and disk. The guest reports each confirmed round on its serial line (witness.py), and
+ * model.py computes from that what the disk must hold. LANES, SLOTS and SPACING come from there.
+ */
+#include <stdint.h>
+
+#define DISKS 4
+#define FIRST_PCI_SLOT 16
+#define VIRTIO_VENDOR 0x1af4
+#define QUEUE_SIZE 256
+#define POWER_PORT 0x600
+#define BALLAST_BEGIN 0x400000 /* memory that is not zero, so that a migration has something to copy */
+#define BALLAST_END 0x1000000
+
+enum { PORT_FEATURES = 4, PORT_QUEUE_PAGE = 8, PORT_NOTIFY = 16, PORT_STATUS = 18 }; /* of legacy virtio */
+enum { REQUEST_WRITE = 1, REQUEST_FLUSH = 4 };
+enum { HAS_NEXT = 1, DEVICE_WRITES = 2 };
+
+typedef struct Descriptor {
+        uint64_t address;
+        uint32_t size;
+        uint16_t flags, next;
+} Descriptor;
+
+typedef struct Request {
+        uint64_t type, sector;
+        uint32_t data[128];
+        uint8_t status;
+} Request;
+
+typedef volatile struct Disk {
+        Descriptor descriptors[QUEUE_SIZE];
+        uint16_t offered_flags, n_offered, offered[QUEUE_SIZE];
+        _Alignas(4096) uint16_t used_flags;
+        uint16_t n_used;
+        uint64_t used[QUEUE_SIZE + 1];
+        Request requests[LANES];
+        uint32_t port, incarnation, round;
+        enum { ABSENT, WRITING, FLUSHING, FAILED } state;
+} Disk;
+
+/* From the reset to protected mode. The timer's interrupt only ends `hlt`. */
+__asm__(".section .reset, \"ax\"\n"
+        ".code16\n"
+        "begin: lgdtl %cs:(gdt_pointer - begin + 0xff00)\n"
+        "       mov $1, %eax\n"
+        "       mov %eax, %cr0\n"
+        "       ljmpl $8, $flat\n"
+        ".code32\n"
+        "flat:  mov $16, %eax\n"
+        "       mov %eax, %ds\n"
+        "       mov %eax, %es\n"
+        "       mov %eax, %ss\n"
+        "       mov $0x80000, %esp\n"
+        "       lidt idt_pointer\n"
+        "       jmp guest_main\n"
+        "tick:  iret\n"
+        "gdt:   .quad 0, 0x00cf9b000000ffff, 0x00cf93000000ffff\n"
+        "gate:  .word tick - begin + 0xff00, 8, 0x8e00, 0xf\n"
+        "gdt_pointer: .word 23; .long gdt\n"
+        "idt_pointer: .word 33 * 8 - 1; .long gate - 32 * 8\n"
+        ".org 0xf0\n"
+        ".code16\n"
+        "       jmp begin\n"
+        ".org 0x100\n"
+        ".code32\n"
+        ".text\n");
+
+static void out8(uint16_t port, uint8_t value)
+{
+        __asm__ volatile("outb %0, %1" : : "a"(value), "d"(port));
+}
+
+static void out16(uint16_t port, uint16_t value)
+{
+        __asm__ volatile("outw %0, %1" : : "a"(value), "d"(port));
+}
+
+static void out32(uint16_t port, uint32_t value)
+{
+        __asm__ volatile("outl %0, %1" : : "a"(value), "d"(port));
+}
+
+static uint16_t in16(uint16_t port)
+{
+        uint16_t value = 0;
+
+        __asm__ volatile("inw %1, %0" : "=a"(value) : "d"(port));
+        return value;
+}
+
+/* Returns the port of that register. */
+static uint16_t select_pci(uint32_t slot, uint32_t function, uint32_t offset)
+{
+        out32(0xcf8, 1U << 31 | slot << 11 | function << 8 | offset);
+        return 0xcfc;
+}
+
+/* Only the first byte has its top bit set, because a migration can cut a report in two. */
+static void report(Disk *d, unsigned index)
+{
+        out8(0x3f8, 0x80 | (d->state == FAILED) << 6 | index);
+        for (int shift = 0; shift < 21; shift += 7) {
+                out8(0x3f8, d->incarnation >> shift & 0x7f);
+                out8(0x3f8, d->round >> shift & 0x7f);
+        }
+}
+
+static void attach(Disk *d, unsigned index)
+{
+        if (in16(select_pci(FIRST_PCI_SLOT + index, 0, 0)) != VIRTIO_VENDOR)
+                return;
+        d->port = 0xc000 + index * 0x100;
+        out32(select_pci(FIRST_PCI_SLOT + index, 0, 0x10), d->port);
+        out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* ports and bus master */
+        out8(d->port + PORT_STATUS, 3);
+        out32(d->port + PORT_FEATURES, 1 << 9); /* flushes; without them, QEMU would write through */
+        out32(d->port + PORT_QUEUE_PAGE, (uintptr_t) d >> 12);
+        out8(d->port + PORT_STATUS, 7);
+        d->incarnation = (uint32_t) __builtin_ia32_rdtsc() % 0x1ffff7;
+        d->state = FLUSHING; /* so it reports round 0 before it writes */
+}
+
+static void offer(Disk *d, unsigned lane, unsigned type)
+{
+        volatile Request *r = &d->requests[lane];
+        uint16_t first = 3 * lane, last = first + 2;
+
+        r->type = type;
+        r->sector = (uint64_t) ((d->incarnation + d->round + lane * (SLOTS / LANES)) % SLOTS) * SPACING;
+        for (int i = 0; i < 128; i++)
+                r->data[i] = i % 2 ? d->round : d->incarnation;
+        d->descriptors[first] = (Descriptor) { (uintptr_t) r, 16, HAS_NEXT, type == REQUEST_WRITE ? first + 1 : last };
+        d->descriptors[first + 1] = (Descriptor) { (uintptr_t) r->data, sizeof(r->data), HAS_NEXT, last };
+        d->descriptors[last] = (Descriptor) { (uintptr_t) &r->status, 1, DEVICE_WRITES, 0 };
+        d->offered[d->n_offered % QUEUE_SIZE] = first;
+        d->n_offered++;
+}
+
+static void advance(Disk *d, unsigned index)
+{
+        for (unsigned lane = 0; lane < LANES; lane++) {
+                if (d->requests[lane].status) {
+                        d->state = FAILED;
+                        report(d, index);
+                        return;
+                }
+        }
+        if (d->state == WRITING) {
+                offer(d, 0, REQUEST_FLUSH);
+                d->state = FLUSHING;
+        } else {
+                report(d, index);
+                d->round++;
+                for (unsigned lane = 0; lane < LANES; lane++)
+                        offer(d, lane, REQUEST_WRITE);
+                d->state = WRITING;
+        }
+        out16(d->port + PORT_NOTIFY, 0);
+}
+
+/* 18 interrupts a second on vector 32. The interrupt controller acknowledges them by itself. */
+static void start_timer(void)
+{
+        static const uint8_t setup[][2] = { { 0x20, 0x11 }, { 0x21, 32 },   { 0x21, 4 }, { 0x21, 3 },
+                                            { 0x21, 0xfe }, { 0x43, 0x34 }, { 0x40, 0 }, { 0x40, 0 } };
+
+        *(volatile uint32_t *) 0xfee000f0 = 0x1ff; /* enables the local APIC, */
+        *(volatile uint32_t *) 0xfee00350 = 0x700; /* which passes them on */
+        for (unsigned i = 0; i < sizeof(setup) / sizeof(setup[0]); i++)
+                out8(setup[i][0], setup[i][1]);
+}
+
+void guest_main(void)
+{
+        Disk *disks = (Disk *) 0x100000;
+
+        for (uintptr_t page = BALLAST_BEGIN; page < BALLAST_END; page += 4096)
+                *(volatile uint8_t *) page = 1;
+        out32(select_pci(1, 3, 0x40), POWER_PORT | 1);
+        out32(select_pci(1, 3, 0x80), 1);
+        out16(POWER_PORT + 2, 0x100); /* enables the power button */
+        start_timer();
+        for (;;) {
+                for (unsigned i = 0; i < DISKS; i++) {
+                        if (disks[i].state == ABSENT)
+                                attach(&disks[i], i);
+                        else if (disks[i].state != FAILED && disks[i].n_used == disks[i].n_offered)
+                                advance(&disks[i], i);
+                }
+                if (in16(POWER_PORT) & 0x100)
+                        out16(POWER_PORT + 4, 0x2000); /* power off */
+                __asm__ volatile("sti; hlt");
+        }
+}

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Compiles what the worlds of a run share: the guest, and the libraries that stand in for hardware."""
+import os
+
+from harness import REPO, run
+from model import LANES, SLOTS
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+def make_firmware(folder, spacing):
+    run("gcc", "-m32", "-O1", "-Wall", "-Wextra", "-Werror", "-ffreestanding", "-fno-pic", "-fno-stack-protector", "-mgeneral-regs-only",
+        "-fno-asynchronous-unwind-tables", f"-DLANES={LANES}", f"-DSLOTS={SLOTS}", f"-DSPACING={spacing}",
+        "-c", "-o", f"{folder}/firmware.o", f"{HERE}/firmware.c")
+    run("ld", "-m", "elf_i386", "--oformat", "binary", "-e", "guest_main", "-Ttext", "0xf0000", "--section-start", ".rodata=0xf8000",
+        "--section-start", ".reset=0xfff00", "-o", f"{folder}/firmware", f"{folder}/firmware.o")
+
+
+def make(folder):
+    make_firmware(folder, 1)
+    for source in ("random/no-locks", "lib/watchdog", "lib/clock"):
+        run("gcc", "-O1", "-shared", "-fPIC", *["-D_GNU_SOURCE"] * source.startswith("random"), "-o", f"{folder}/{os.path.basename(source)}.so",
+            f"{REPO}/tests/{source}.c")
+    os.mkdir(f"{folder}/libvirt")  # where libvirt keeps what QEMU can do, which takes seconds to find out

@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A site in the lab: three kernels with DLM, and a thin LVM storage on each of two LUNs. It has the methods of namespaces.py.
+
+The checks read the array's files and find the volumes by LVM's metadata, so they take no lock and activate nothing.
+"""
+import contextlib
+import os
+import re
+import shutil
+import struct
+import threading
+from pathlib import Path
+
+import kit
+from harness import libc, run
+from labcase import LAB
+from labkit import agent, cluster, node, san
+from labkit.state import Lab
+from model import SECTOR
+from namespaces import NODES
+
+LUNS = {"one": 1, "two": 2}
+SPARE = "vm-200-disk-0"
+METADATA_AREA = 4096
+
+
+class LabSite:
+    is_lab = True
+    spacing, first_rounds = 32, 16  # a guest takes 0.6 MiB of new room a second on each disk
+    slowness = 3
+    storages, services = tuple(LUNS), ("storaged",)
+    scratch = kit = "/share"
+
+    def __init__(self, top, build):
+        os.environ["STORAGED_BUILD"] = build
+        self.top, self.build, self.lab = top, build, Lab(f"ra{os.getpid()}")
+        self.host_scratch, self.resets, self.power = self.lab.share, [], threading.RLock()
+
+    def command(self, *words):
+        run(LAB, "--name", self.lab.name, *words, timeout=900)
+
+    def up(self):
+        self.lab.own()
+        self.command("up", "--nodes", "3", "--luns", "2", "--size", "4096", "--lock", "dlm", "--storaged")
+        with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
+            assert libc.setns(network.fileno(), 0) == 0
+        kit.make_firmware(self.lab.share, self.spacing)
+        for folder in ("pve", "tests/pve"):
+            shutil.copytree(f"{self.build}/../{folder}", f"{self.lab.share}/plugin/{folder}")
+        for n in NODES:
+            self.prepare(n)
+        for name, lun in LUNS.items():
+            self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking dlm && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
+
+    def prepare(self, n):
+        self.must(n, "mkdir -p /run/lock/qemu-server /run/qemu-server")
+
+    def down(self):
+        self.command("down")
+
+    def sources_of(self, n):
+        return "/share/plugin"
+
+    def sh(self, n, script, seconds):
+        if not self.is_on(n):
+            return 255, f"n{n} is off"
+        try:
+            status, out, err = node.execute(self.lab, n, script, timeout=seconds)
+        except agent.AgentError as e:
+            return None if "not ended within" in str(e) and n not in self.resets else 255, str(e)
+        return status, (out + err).decode(errors="replace").strip()
+
+    def must(self, n, script):
+        return node.must(self.lab, n, script, timeout=600)
+
+    def start(self, n, service, env=""):
+        self.sh(n, f"{env} /share/node/storaged-up", 600)  # a fault point may kill it at once
+
+    def boot(self, n):
+        cluster.boot(self.lab, n)
+        self.prepare(n)
+
+    def power_cut(self, n):
+        self.resets.append(n)
+        node.power_cut(self.lab, n)
+        run("ss", "--kill", "dst", f"10.77.0.{n}", check=False)  # or its clients would wait until their deadlines
+
+    def is_on(self, n):
+        return node.is_up(self.lab, n)
+
+    def logs(self):
+        for n in NODES:
+            Path(self.top, f"storaged-n{n}.log").write_text(self.sh(n, "cat /run/storaged.log", 60)[1])
+        return "".join(path.read_text() for path in Path(self.top).glob("*.log"))
+
+    # --- storages
+
+    def definition(self, storage, storage_id, is_alias=False):
+        return f"lvm {storage_id} --vgname {storage} --shared 1 --thin 1 --thin-step 16"
+
+    def name_of(self, vmid, file):
+        return file
+
+    def path_of(self, storage, name):
+        return f"/dev/{storage}/{name.rpartition('/')[2]}"
+
+    def volume_at(self, path):
+        return tuple(path.split("/")[2:])
+
+    def snapshot_path(self, path, name):
+        return f"{os.path.dirname(path)}/snap_{Path(path).stem}_{name}.qcow2"
+
+    def volumes(self, storage):
+        """name -> the (offset, size) of each segment on the LUN"""
+        with open(san.backing(self.lab, LUNS[storage]), "rb") as lun:
+            area_size, at, size = struct.unpack_from("<32xQQQ", os.pread(lun.fileno(), SECTOR, METADATA_AREA))
+            data = os.pread(lun.fileno(), min(size, area_size - at), METADATA_AREA + at)
+            text = (data + os.pread(lun.fileno(), size - len(data), METADATA_AREA + SECTOR)).decode()  # the area is a ring
+        extent, first = (int(re.search(rf"{key} = (\d+)", text)[1]) * SECTOR for key in ("extent_size", "pe_start"))
+        _, *parts = re.split(r"^(\S+) \{\nid = ", text.partition("logical_volumes")[2], flags=re.M)
+        return {name: [(first + int(start) * extent, int(count) * extent)
+                       for count, start in re.findall(r'extent_count = (\d+).*?"pv0", (\d+)', body, re.S)]
+                for name, body in zip(parts[::2], parts[1::2])}
+
+    def host_path(self, n, path):
+        """A copy of the volume, with those of its snapshots beside it."""
+        storage, name = self.volume_at(path)
+        folder, disk = Path(self.top, f"copies{threading.get_ident()}"), re.search(r"vm-\d+-disk-\d+", name)[0]
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
+        with open(san.backing(self.lab, LUNS[storage]), "rb") as lun:
+            for layer, segments in self.volumes(storage).items():
+                if disk in layer:
+                    (folder / layer).write_bytes(b"".join(os.pread(lun.fileno(), size, offset) for offset, size in segments))
+        return str(folder / name)
+
+    @contextlib.contextmanager
+    def spare_volume(self, storage):
+        yield SPARE
+
+    def images(self):
+        return sorted(self.path_of(storage, name) for storage in LUNS for name in self.volumes(storage))

@@ -1,0 +1,215 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A site of three nodes, each with network, mount and process namespaces of its own, and directories as storages.
+
+Network 0 leads to the witness, and network 1 is the cluster's. The caller is in namespaces of its own, so all ends with it.
+"""
+import contextlib
+import os
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+import cluster
+import libvirtd
+from harness import children_of, run
+from kit import HERE
+from model import LANES, SECTOR, SLOTS
+
+NODES = (1, 2, 3)
+WATCHDOG_SECONDS = 15
+SERVICES = {  # in the order of their start: the command, and a test of whether it serves
+    "corosync": ("corosync -f", "grep -q @cpg /proc/net/unix"),
+    "clusterfs": ("clusterfs -f", "[ -L /etc/pve/local ]"),
+    "guard": ("LD_PRELOAD=$KIT/watchdog.so storaged-guard", "true"),
+    "storaged": (f"LD_PRELOAD=$KIT/watchdog.so$CLOCK storaged --gone-after {WATCHDOG_SECONDS}", "[ -S /run/storaged/api.sock ] && pvesm apiinfo"),
+    "libvirtd": ("libvirtd -p /run/libvirtd.lock", "[ -S /run/libvirt/libvirt-sock ] && virsh version"),
+}
+
+
+class Namespaces:
+    is_lab = False
+    spacing, first_rounds = 1, SLOTS // LANES  # a new disk is full of data
+    slowness = 1
+    storages = ("one", "two", "own", "tight")
+
+    def __init__(self, history, top, kit, builds):
+        self.top, self.kit, self.builds = top, kit, builds
+        self.scratch = self.host_scratch = top
+        self.has_ha = "ha" in history.options
+        self.services = [name for name in SERVICES if {"guard": self.has_ha, "libvirtd": history.owner == "libvirt"}.get(name, True)]
+        self.inits, self.holders, self.resets, self.power = {}, {}, [], threading.RLock()
+        self.make_networks()
+        self.make_storages()
+        for n in NODES:
+            self.install(n, history.owner)
+
+    def make_networks(self):
+        lines = ["link add br0 up type bridge", "link add br1 up type bridge", "addr add 10.77.0.254/24 dev br0"]
+        for n in NODES:
+            lines += [f"netns add n{n}", *(f"link add v{net}{n} up master br{net} type veth peer name eth{net} netns n{n}" for net in (0, 1))]
+        run("ip", "-batch", "-", stdin="\n".join(lines).encode())
+        for n in NODES:
+            lines = ["link set lo up", *(f"addr add 10.77.{net}.{n}/24 dev eth{net}\nlink set eth{net} up" for net in (0, 1))]
+            run("ip", "-n", f"n{n}", "-batch", "-", stdin="\n".join(lines).encode())
+
+    def make_storages(self):
+        for name in (*self.storages, "bound"):
+            os.mkdir(f"{self.top}/{name}")
+        run("mount", "--bind", f"{self.top}/two", f"{self.top}/bound")
+        run("mount", "-t", "tmpfs", "-o", "size=7m", "none", f"{self.top}/tight")  # room for one disk
+
+    def install(self, n, owner):
+        home = Path(self.top, f"n{n}")
+        for name in ("disk", "log", "own"):
+            (home / name).mkdir(parents=True)
+        run("mount", "-t", "tmpfs", "-o", "size=64m", "none", home / "disk")
+        nodes = "".join(cluster.NODE.format(ip=f"10.77.1.{m}", name=f"n{m}", id=m) for m in NODES)
+        at_boot = [f"printf '{lines}' >> /etc/{name}" for name, lines in libvirtd.USERS] + ["ln -sf /bin/false /usr/sbin/qm"] * (owner == "pve")
+        files = {"rc.local": "\n".join(at_boot),
+                 "disk/etc/corosync/corosync.conf": cluster.CONF.format(state="/var/lib/corosync", quorum="", nodes=nodes),
+                 "disk/etc/storaged/service-control": f'#!/bin/sh\n[ "$1" = reboot ] && : > {home}/reboot\n'}
+        if owner == "libvirt":
+            files |= {"disk/etc/libvirt/qemu.conf": libvirtd.QEMU,
+                      "disk/etc/libvirt/libvirtd.conf": f'auth_unix_rw = "none"\nhost_uuid = "00000000-0000-4000-8000-00000000000{n}"\n',
+                      "disk/etc/libvirt/hooks/qemu.d/storaged": Path(self.sources_of(n), "hooks/libvirt/qemu").read_text()}
+        for name, text in files.items():
+            (home / name).parent.mkdir(parents=True, exist_ok=True)
+            (home / name).write_text(text)
+            (home / name).chmod(0o755)
+
+    def sources_of(self, n):
+        """The hook and the Perl plugin belong to the build."""
+        return os.path.dirname(self.builds[n])
+
+    def up(self):
+        for n in NODES:
+            self.switch_on(n)
+        for name in self.services:
+            for n in NODES:
+                self.start(n, name)
+            if name == "clusterfs":
+                self.must(1, "until grep -c 'online\": *1' /etc/pve/.members | grep -qx 3 && mkdir -p /etc/pve/ha; do sleep 0.1; done")
+            if name == "guard":
+                self.must(1, f"printf 'fencing: auto\\nfence-delay: 3\\nwatchdog-timeout: {WATCHDOG_SECONDS}\\n' > /etc/pve/cluster.cfg")
+                threading.Thread(target=self.be_watchdogs, daemon=True).start()
+
+    def down(self):
+        with self.power:
+            for n in list(self.inits):
+                self.power_cut(n)
+
+    # --- commands
+
+    def sh(self, n, script, seconds):
+        """(exit status, output). The status is None if the script has not ended in time."""
+        if not (init := self.inits.get(n)):
+            return 255, f"n{n} is off"
+        env = {"PATH": f"{self.builds[n]}:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "KIT": self.kit,
+               "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+        with tempfile.TemporaryFile(dir="/run") as out:  # a daemon would keep a pipe open
+            try:
+                status = subprocess.run(["nsenter", "-t", str(init), "-m", "-n", "-p", "-u", "sh", "-c", script], env=env, timeout=seconds,
+                                        stdin=subprocess.DEVNULL, stdout=out, stderr=out, check=False).returncode
+            except subprocess.TimeoutExpired:
+                status = None
+            out.seek(0)
+            return status, out.read().decode(errors="replace").strip()
+
+    def must(self, n, script):
+        status, text = self.sh(n, script, 180)
+        assert status == 0, f"n{n}: {script}: {text[-1000:]}"
+        return text
+
+    def start(self, n, service, env=""):
+        command, is_ready = SERVICES[service]
+        unmount = "umount -l /etc/pve;" if service == "clusterfs" else ""
+        self.must(n, f"{unmount} {env and f'export {env};'} setsid env {command} >> /var/log/{service}.log 2>&1 & echo $! > /run/{service}.pid; "
+                     f"until {is_ready} || ! kill -0 $!; do sleep 0.05; done")
+
+    # --- hardware
+
+    def switch_on(self, n):
+        argv = ["nsenter", f"--net=/run/netns/n{n}", "unshare", "-m", "-u", "-p", "-f", "--mount-proc",
+                f"{HERE}/node-init", self.top, f"n{n}", self.kit]
+        holder = self.holders[n] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        said = holder.stdout.readline()
+        assert said == "up\n", f"n{n} does not boot: {said}"
+        self.inits[n] = children_of(holder.pid)[0][0]
+
+    def boot(self, n):
+        with self.power:
+            self.switch_on(n)
+            for name in self.services:
+                self.start(n, name)
+
+    def power_cut(self, n):
+        with self.power:
+            os.kill(self.inits.pop(n), signal.SIGKILL)
+            self.holders.pop(n).communicate()
+
+    def is_on(self, n):
+        with self.power:
+            return n in self.inits
+
+    def connect(self, n, is_connected):
+        run("ip", "link", "set", f"v1{n}", *(["master", "br1"] if is_connected else ["nomaster"]))
+
+    def be_watchdogs(self):
+        """A watchdog is a file that grows when it is fed, and ends in V when it is disarmed (tests/lib/watchdog.c)."""
+        fed = dict.fromkeys(NODES, (b"", 0))
+        while True:
+            time.sleep(0.2)
+            with self.power:
+                for n in list(self.inits):
+                    food, reboot = Path(self.top, f"n{n}/watchdog").read_bytes(), Path(self.top, f"n{n}/reboot")
+                    if food != fed[n][0] or food[-1:] in (b"", b"V"):
+                        fed[n] = (food, time.monotonic())
+                    if reboot.exists() or time.monotonic() > fed[n][1] + WATCHDOG_SECONDS:
+                        reboot.unlink(missing_ok=True)
+                        self.resets.append(n)
+                        self.power_cut(n)
+                        self.boot(n)
+
+    def logs(self):
+        return "".join(path.read_text(errors="replace") for path in Path(self.top).glob("n?/log/*.log"))
+
+    # --- storages
+
+    def definition(self, storage, storage_id, is_alias=False):
+        folder = "bound" if is_alias and storage == "two" else storage
+        return (f"dir {storage_id} --path {self.top}/{folder} --content images --shared {int(storage != 'own')}"
+                + " --snapshot-as-volume-chain 1" * (storage == "two"))
+
+    def name_of(self, vmid, file):
+        return f"{vmid}/{file}"
+
+    def path_of(self, storage, name):
+        return "/".join([self.top, storage, "images", *name.split("/")[-2:]])  # a clone's name begins with that of its template
+
+    def volume_at(self, path):
+        """(storage, name)"""
+        folder, _, name = path.removeprefix(self.top + "/").partition("/images/")
+        return "two" if folder == "bound" else folder, name
+
+    def host_path(self, n, path):
+        """Where the checks read an image of that node."""
+        return path.replace(f"{self.top}/own/", f"{self.top}/n{n}/own/")
+
+    def snapshot_path(self, path, name):
+        return f"{os.path.dirname(path)}/snap-{name}-{os.path.basename(path)}"
+
+    @contextlib.contextmanager
+    def spare_volume(self, storage):
+        """Yields the name of a volume that is there as if it had always been."""
+        path = Path(self.path_of(storage, name := "200/vm-200-disk-0.raw"))
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(bytes(SLOTS * SECTOR))
+        yield name
+        path.unlink()
+
+    def images(self):
+        """The paths of all on the shared storages."""
+        return sorted(str(path) for storage in self.storages for path in Path(self.top, storage).glob("images/*/[!.]*"))

@@ -1,0 +1,370 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The table of what administrators do, with storaged and beside it: when each verb applies, its commands, and its effect on the model.
+
+A precondition only keeps an administrator from mistakes that storaged can't know of. Whatever storaged should refuse is tried.
+"""
+import contextlib
+import dataclasses
+import os
+from collections.abc import Callable
+from pathlib import Path
+
+import checks
+from holds import ByLimit, ByManager, ByTool
+from owners import Refused, format_of
+from world import storage_of
+
+VERBS = {}
+
+
+@dataclasses.dataclass(frozen=True)
+class Verb:
+    act: Callable  # (world, step, hold)
+    needs: tuple  # functions of (world, step)
+    words: tuple  # the members of a step that matter
+    hold: type | None = None  # how it is held half-way
+    points: tuple = ()  # beginnings of the fault points that it passes
+    is_atomic: bool = False  # if it fails, nothing has changed
+    is_fault: bool = False
+    owners: tuple = ("qemu", "libvirt", "pve")
+    weight: float = 1  # in seeded histories; higher if it rarely applies
+    routes: tuple = ()  # the ends of those that it reaches
+
+    def applies(self, w, step):
+        return w.history.owner in self.owners and all(need(w, step) for need in self.needs)
+
+
+def verb(*needs, words="", **more):
+    def register(act):
+        VERBS[act.__name__.replace("_", "-")] = Verb(act, needs, tuple(words.split()), **more)
+        return act
+    return register
+
+
+LIBVIRT = ("libvirt",)
+VOLUME = "disk there alias"
+
+
+# --- preconditions
+
+def running(w, step):
+    return bool(w.guest.nodes)
+
+
+def stopped(w, step):
+    return not w.guest.nodes and not w.guest.should_run
+
+
+def unsaved(w, step):
+    return not w.guest.is_saved
+
+
+def unlocked(w, step):
+    """A manager does one thing at a time with a guest."""
+    return not w.postponed and not (w.held and w.held.verb in ("start", "migrate"))
+
+
+def quiet(w, step):
+    return not w.held and not w.sick
+
+
+def without_ha(w, step):
+    return not w.guest.has_ha
+
+
+def on_files(w, step):
+    return not w.site.is_lab
+
+
+def has_disk(w, step):
+    """On another node, the name of a local volume means another volume."""
+    return step.disk in w.disks and step.disk in w.guest.volumes and not (step.there and storage_of(w.guest.volumes[step.disk]) == "own")
+
+
+def no_overlay(w, step):
+    """Below an overlay, the volume lacks the newest data."""
+    return not w.overlays
+
+
+def has_snapshot(w, step):
+    return step.name in w.disks[step.disk].snapshots
+
+
+def all_have_snapshot(w, step):
+    return all(step.name in disk.snapshots for disk in w.disks.values())
+
+
+def target_of(w, step):
+    return step.to if step.to in w.site.storages else "two" if storage_of(w.guest.volumes[step.disk]) == "one" else "one"
+
+
+# --- guests
+
+@verb(stopped, unlocked, hold=ByManager, points=("lease.", "lock."), is_atomic=True, weight=2,
+      routes=("POST /activate", "POST /ha-gate", "PUT /{sid}"))
+def start(w, step, hold):
+    w.guest.start(hold.halfway)
+    w.guest.should_run = True
+    checks.guest_writes(w, w.guest)
+
+
+@verb(running, unlocked, points=("lease.", "lock."), routes=("POST /deactivate",))
+def stop(w, step, hold):
+    w.guest.should_run = w.has_backup = False
+    w.guest.stop()
+
+
+@verb(unlocked, lambda w, step: not w.has_local_disk(), hold=ByManager, points=("ticket.", "lease.", "migration."), is_atomic=True,
+      routes=("POST /migrate", "POST /handoff", "POST /migrations"))
+def migrate(w, step, hold):
+    w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options)
+
+
+@verb(has_disk, unsaved, lambda w, step: w.guest.nodes or not w.overlays, lambda w, step: storage_of(w.guest.volumes[step.disk]) != "own",
+      words="disk alias", weight=2)
+def rescue(w, step, hold):
+    """Boots a second guest from the disk, on the node that is neither the guest's nor its next."""
+    second = w.new_guest(300, "rescue", "qemu")
+    second.home, second.volumes = (w.guest.home + 1) % 3 + 1, {step.disk: w.volume_of(step)}
+    if second.home in w.guest.nodes:
+        raise Refused("the guest has come to that node")
+    second.start()
+    checks.guest_writes(w, second, rounds=20 if w.guest.nodes else 2)
+    second.stop()
+
+
+@verb(lambda w, step: len(w.disks) < 3 and not w.sick, unlocked, unsaved, no_overlay, routes=("POST /content",))
+def plug(w, step, hold):
+    letter = min({"a", "b", "c"} - {*w.disks, *w.guest.volumes}, default=None)
+    if not letter:
+        raise Refused("no slot is free")
+    volume = w.make_disk(w.guest.home, letter, "one", "qcow2")
+    try:
+        w.guest.attach(letter, volume)
+    except Refused:
+        del w.disks[letter]
+        raise
+
+
+# --- volumes
+
+def movable(w, step):
+    """Proxmox VE's own `qm` would have to mirror the disk."""
+    return w.history.owner != "pve" or not w.guest.nodes
+
+
+@verb(has_disk, movable, words=VOLUME + " to", hold=ByLimit, points=("move.",), is_atomic=True, routes=("POST /{volume}/move", "PUT /{upid}"))
+def move(w, step, hold):
+    w.sh(w.node_of(step), f"pvesm move {w.volume_of(step)} {w.id_of(target_of(w, step))} --delete 1{hold.options}")
+
+
+@verb(has_disk, movable, on_files, words="disk there", hold=ByLimit, points=("drain.", "move."),
+      routes=("POST /drain", "DELETE /drain"))
+def drain(w, step, hold):
+    n, source, target = w.node_of(step), w.volume_of(step).partition(":")[0], w.id_of(target_of(w, step))
+
+    def use_again():
+        w.sh(n, f"pvesm undrain {source}")
+        w.has_unfinished_drain = False
+    w.has_unfinished_drain = True
+    try:
+        w.sh(n, f"pvesm drain {source} --to {target}{hold.options}")
+    finally:
+        w.postponed.append((use_again,))
+
+
+@verb(has_disk, no_overlay, words=VOLUME + " to", hold=ByLimit, points=("import.",), is_atomic=True, routes=("POST /content/{volume}",))
+def copy(w, step, hold):
+    n, volume, states = w.node_of(step), w.volume_of(step), w.disks[step.disk].watch()
+    target = w.new_name(target_of(w, step), 800, format_of(volume))
+    w.sh(n, f"pvesm copy {volume} {target}{hold.options}")
+    checks.image_holds(w, "true-copy", f"the copy of disk {step.disk}", w.site.host_path(n, w.path_of(target)), states)
+    w.eventually(w.sh, n, f"pvesm free {target}")
+
+
+@verb(has_disk, no_overlay, words=VOLUME, hold=ByLimit, is_atomic=True, routes=("POST /export",))
+def export(w, step, hold):
+    volume, states = w.volume_of(step), w.disks[step.disk].watch()
+    fmt = format_of(volume) if storage_of(volume) != "two" and w.disks[step.disk].snapshots and not w.site.is_lab else "raw"
+    stream = Path(w.site.host_scratch, f"export{next(w.numbers)}.{fmt}")
+    w.sh(w.node_of(step), f"pvesm export {volume} {fmt}+size {w.site.scratch}/{stream.name} --with-snapshots {int(fmt != 'raw')}{hold.options}")
+    stream.write_bytes(stream.read_bytes()[8:])
+    checks.image_holds(w, "true-copy", f"the export of disk {step.disk}", str(stream), states)
+    stream.unlink()
+
+
+@verb(has_disk, unsaved, words=VOLUME, hold=ByTool, points=("lock.",), is_atomic=True, routes=("PUT /resize",))
+def resize(w, step, hold):
+    w.sh(w.node_of(step), f"pvesm resize {w.volume_of(step)} +4M")
+
+
+@verb(has_disk, words=VOLUME, points=("lock.", "fs.write."), is_atomic=True, routes=("POST /rename",))
+def rename(w, step, hold):
+    volume = w.volume_of(step)
+    w.sh(w.node_of(step), f"pvesm rename {volume} --vmid 100 --name vm-100-disk-{next(w.numbers)}{os.path.splitext(volume)[1]}")
+
+
+@verb(has_disk, unsaved, lambda w, step: len(w.disks) > 1 and not (w.sick and not w.guest.nodes), words=VOLUME, is_atomic=True,
+      routes=("DELETE /content/{volume}",))
+def free(w, step, hold):
+    """The disk of a stopped guest may be freed. If it was in use, the model keeps it, and the next check misses it."""
+    w.sh(w.node_of(step), f"pvesm free {w.volume_of(step)}")
+    if not w.guest.nodes and step.disk not in w.overlays:
+        del w.disks[step.disk]
+        w.eventually(w.guest.detach, step.disk)
+
+
+@verb(lambda w, step: not w.held and not w.has_unfinished_work, words="there")
+def tidy(w, step, hold):
+    """Frees each volume that no guest's configuration names."""
+    for path in sorted(set(w.site.images()) - set(map(w.guest.path, w.guest.volumes))):
+        if Path(path).name.startswith(("vm-100", "vm-800", "vm-900", "base-")):
+            with contextlib.suppress(Refused):
+                w.sh(w.node_of(step), f"pvesm free {w.volume_at(path)}")
+
+
+# --- snapshots
+
+SNAPSHOT = {"hold": ByTool, "points": ("snapshot.", "chain.", "lock."), "is_atomic": True, "weight": 2}
+
+
+def add_snapshots(w, step, disks, command):
+    watches = [disk.watch() for disk in disks]
+    w.sh(w.node_of(step), command)
+    w.witness.catch_up()
+    for disk, states in zip(disks, watches):
+        disk.snapshots[step.name] = states()
+
+
+def roll_back(w, step, disks, command):
+    ends, mark, is_done = [disk.begin_rollback(step.name) for disk in disks], w.faults_mark(), True
+    try:
+        w.sh(w.node_of(step), command)
+    except Refused:
+        is_done = None if w.was_disturbed(mark) else False
+        raise
+    finally:
+        for end in ends:
+            end(is_done, bool(w.guest.nodes))
+
+
+def remove_snapshots(w, step, disks, command):
+    before, mark, is_gone = [disk.snapshots[step.name] for disk in disks], w.faults_mark(), True
+    try:
+        w.sh(w.node_of(step), command)
+    except Refused:
+        is_gone = w.was_disturbed(mark)
+        raise
+    finally:
+        for disk, states in zip(disks, before):
+            if is_gone and disk.snapshots.get(step.name) is states:
+                del disk.snapshots[step.name]
+
+
+@verb(has_disk, no_overlay, words=VOLUME + " name", routes=("POST /{storage}/snapshot",), **SNAPSHOT)
+def snapshot(w, step, hold):
+    add_snapshots(w, step, [w.disks[step.disk]], f"pvesm snapshot add {w.volume_of(step)} {step.name}")
+
+
+@verb(has_disk, has_snapshot, no_overlay, words=VOLUME + " name", routes=("POST /{storage}/rollback",), **SNAPSHOT)
+def rollback(w, step, hold):
+    roll_back(w, step, [w.disks[step.disk]], f"pvesm snapshot rollback {w.volume_of(step)} {step.name}")
+
+
+@verb(has_disk, has_snapshot, words=VOLUME + " name", routes=("DELETE /{storage}/snapshot",), **SNAPSHOT)
+def merge(w, step, hold):
+    remove_snapshots(w, step, [w.disks[step.disk]], f"pvesm snapshot remove {w.volume_of(step)} {step.name}")
+
+
+@verb(no_overlay, words="there name", owners=("qemu", "libvirt"), routes=("POST /{guest}/snapshot",), **SNAPSHOT)
+def guest_snapshot(w, step, hold):
+    add_snapshots(w, step, list(w.disks.values()), f"pvesm guest snapshot add {w.guest.id} {step.name}")
+
+
+@verb(all_have_snapshot, no_overlay, words="there name", owners=("qemu", "libvirt"), routes=("POST /{snapname}/rollback",), **SNAPSHOT)
+def guest_rollback(w, step, hold):
+    roll_back(w, step, list(w.disks.values()), f"pvesm guest snapshot rollback {w.guest.id} {step.name}")
+
+
+@verb(all_have_snapshot, words="there name", owners=("qemu", "libvirt"), routes=("DELETE /{snapname}",), **SNAPSHOT)
+def guest_merge(w, step, hold):
+    remove_snapshots(w, step, list(w.disks.values()), f"pvesm guest snapshot remove {w.guest.id} {step.name}")
+
+
+# --- storages
+
+@verb(has_disk, quiet, words="disk", routes=("POST /storage", "DELETE /storage/{storage}"))
+def new_id(w, step, hold):
+    """A storage can't be renamed, so people add it again and remove the old definition."""
+    storage = storage_of(w.guest.volumes[step.disk])
+    old, new = w.ids[storage], w.add_storage(storage, f"{storage}{next(w.numbers)}")
+    w.sh(w.guest.home, f"pvesm remove {old}")
+    w.ids[storage] = new
+    w.guest.follow_storage(old, new)
+
+
+@verb(lambda w, step: not w.sick and not w.has_unfinished_drain, words="there")
+def edit(w, step, hold):
+    """An editor truncates the file, and then writes it."""
+    w.sh(w.node_of(step), 'f=/etc/pve/storage.cfg; text=$(cat $f) && printf "# edited\\n%s\\n" "$text" > $f')
+
+
+# --- beside storaged, with libvirt's own commands
+
+@verb(running, unlocked, without_ha, owners=LIBVIRT)
+def save(w, step, hold):
+    w.guest.virsh("managedsave")
+    w.guest.should_run, w.guest.is_saved = False, True
+    w.guest.wait_ended(w.guest.home)
+
+
+@verb(without_ha, lambda w, step: not w.guest.has_autostart, owners=LIBVIRT)
+def autostart(w, step, hold):
+    w.guest.virsh("autostart")
+    w.guest.has_autostart = True
+
+
+@verb(running, no_overlay, unlocked, owners=LIBVIRT, weight=2)
+def overlay(w, step, hold):
+    """The first half of the usual backup script."""
+    below = w.guest.volumes
+    w.guest.virsh("snapshot-create-as", f"nightly{next(w.numbers)} --disk-only --atomic --no-metadata")
+    w.overlays = dict(below)
+    if not w.held and not w.cures.keys() - {"storaged"}:  # else a guard may have paused it
+        checks.guest_writes(w, w.guest)
+
+
+def commit_overlays(w, options):
+    for letter in list(w.overlays):
+        path = w.guest.path(letter)
+        w.guest.virsh("blockcommit", f"vd{letter} --active --pivot{options}")
+        del w.overlays[letter]
+        w.sh(w.guest.home, f"rm {path}")
+
+
+@verb(running, unlocked, lambda w, step: w.overlays, owners=LIBVIRT, weight=2)
+def commit(w, step, hold):
+    commit_overlays(w, " --shallow")
+
+
+@verb(running, unlocked, lambda w, step: w.overlays and w.history.layout != "clone", owners=LIBVIRT, weight=2)
+def deep_commit(w, step, hold):
+    """As most scripts do it. It merges into the oldest file of a chain, so the snapshots are lost, but the disk must not be."""
+    for disk in w.disks.values():
+        disk.snapshots.clear()
+    commit_overlays(w, "")
+
+
+@verb(running, unlocked, owners=LIBVIRT)
+def backup(w, step, hold):
+    """Begins a pull backup with a checkpoint, or ends the one that runs."""
+    if w.has_backup:
+        w.has_backup = False
+        w.guest.virsh("domjobabort")
+        return
+    number = next(w.numbers)
+    disks = "".join(f'<disk name="vd{letter}"/>' for letter, volume in w.guest.volumes.items() if format_of(volume) == "qcow2")
+    job = w.put("backup.xml", f'<domainbackup mode="pull"><server transport="unix" socket="/run/backup{number}"/></domainbackup>')
+    checkpoint = w.put("checkpoint.xml", f"<domaincheckpoint><name>c{number}</name><disks>{disks}</disks></domaincheckpoint>")
+    w.guest.virsh("backup-begin", f"{job} {checkpoint}")
+    w.has_backup = True

@@ -1,0 +1,296 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A guest, and what its manager does with it: a script around plain QEMU, Proxmox VE's calls of our plugin, or libvirt."""
+import contextlib
+import re
+import shlex
+import shutil
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pveplugin
+from harness import wait_until
+from namespaces import NODES
+from qemuguest import QEMU, Monitor
+from witness import HOST, LETTERS
+
+DOMAIN = """<domain type="qemu" xmlns:qemu="http://libvirt.org/schemas/domain/qemu/1.0">
+  <name>{name}</name><uuid>{uuid}</uuid><memory unit="MiB">16</memory><features><acpi/></features>
+  <os><type arch="x86_64" machine="pc">hvm</type><loader type="rom">{kit}/firmware</loader></os>
+  <devices>
+    <emulator>{emulator}</emulator>{disks}
+    <serial type="tcp"><source mode="connect" host="{host}" service="{port}"/></serial>
+    <controller type="usb" model="none"/><memballoon model="none"/>
+  </devices>
+  <qemu:commandline><qemu:env name="LD_PRELOAD" value="{kit}/no-locks.so"/></qemu:commandline>
+</domain>"""
+DISK = """<disk type="file"><driver type="{format}" cache="none"/><source file="{path}"/><target dev="vd{letter}"/>
+  <address type="pci" slot="{slot}"/></disk>"""
+
+
+class Refused(Exception):
+    """A command has failed."""
+
+
+def format_of(path):
+    """libvirt names an overlay after its snapshot."""
+    return "raw" if Path(path).suffix in ("", ".raw") else "qcow2"
+
+
+def pci_slot(letter):
+    return hex(16 + LETTERS.index(letter))
+
+
+class Guest:
+    def __init__(self, world, vmid, name):
+        self.w, self.vmid, self.name = world, vmid, name
+        self.port = world.witness.port_of(name)
+        self.home, self.volumes = 1, {}  # as its configuration said at the last look; letter -> volume id
+        self.should_run = self.is_saved = self.has_ha = self.has_autostart = False
+
+    @property
+    def nodes(self):
+        return self.w.witness.nodes_of(self.name)
+
+    def path(self, letter):
+        return self.w.path_of(self.volumes[letter])
+
+    def wait_ended(self, n):
+        wait_until(lambda: n not in self.nodes, f"the end of {self.name} on n{n}", self.w.patience, 0.05)
+
+
+class PlainGuest(Guest):
+    """As docs/tutorial.md runs it, with a VMID.conf."""
+
+    @property
+    def id(self):
+        return self.vmid
+
+    def conf(self, n=None):
+        return f"/etc/pve/nodes/n{n or self.home}/qemu-server/{self.vmid}.conf"
+
+    def look(self):
+        """Reads its configuration. False if there is none."""
+        found = re.findall(r"/n(\d)/.*:virtio(\d): ([^,\s]+)", self.w.peek(self.w.healthy(), f"grep -H ^virtio {self.conf('?')}") or "")
+        if found:
+            self.home, self.volumes = int(found[0][0]), {LETTERS[int(index)]: volume for _, index, volume in found}
+        return bool(found)
+
+    def define(self, n, volumes):
+        self.home, self.volumes = n, volumes
+        lines = "".join(f"virtio{LETTERS.index(letter)}: {volume}\\n" for letter, volume in volumes.items())
+        self.w.sh(n, f"printf '{lines}' > {self.conf()}")
+
+    def undefine(self):
+        self.w.sh(self.home, f"rm {self.conf()}")
+
+    def edit(self, script, n=None):
+        return f"flock /run/lock/qemu-server/lock-{self.vmid}.conf sh -c " + shlex.quote(
+            f'f={self.conf(n)}; sed "{script}" $f > $f.tmp && mv $f.tmp $f')
+
+    def activate(self, n, volume, source=None):
+        self.w.sh(n, f"pvesm activate {volume}")
+
+    def deactivate(self, n, volume, source=None):
+        self.w.sh(n, f"pvesm deactivate {volume}")
+
+    def release(self, n, volumes, source=None):
+        for volume in volumes:
+            self.w.eventually(self.deactivate, n, volume, source)
+
+    def drive(self, letter, volume):
+        """The options of -drive and -device."""
+        path, name = self.w.path_of(volume), f"virtio{LETTERS.index(letter)}"
+        return (f"if=none,id=drive-{name},format={format_of(path)},cache=none,file={path},file.locking=off",
+                f"virtio-blk-pci,id={name},drive=drive-{name},addr={pci_slot(letter)}")
+
+    def launch(self, n, volumes, more=""):
+        drives = " ".join("-drive {} -device {}".format(*self.drive(*item)) for item in volumes.items())
+        files = f"/run/qemu-server/{self.vmid}"
+        self.w.sh(n, f"{QEMU} -name {self.vmid} {drives}{more} -M pc -accel tcg,tb-size=16 -m 16 -nodefaults -display none -daemonize "
+                     f"-bios {self.w.site.kit}/firmware -serial tcp:{HOST}:{self.port} -pidfile {files}.pid "
+                     f"-qmp unix:{files}.qmp,server=on,wait=off -qmp tcp:10.77.0.{n}:{self.port},server=on,wait=off",
+                  shown=f"{QEMU} -name {self.vmid} {drives}{more} ...")
+
+    def end(self, n):
+        if n in self.nodes:
+            self.w.sh(n, f"p=$(cat /run/qemu-server/{self.vmid}.pid) && kill $p && while [ -e /proc/$p/fd/0 ]; do sleep 0.02; done",
+                      shown=f"kill $(cat /run/qemu-server/{self.vmid}.pid)")
+            self.wait_ended(n)
+
+    def monitor(self, n, line):
+        self.w.tell(f"n{n} (qemu) {line}")
+        try:
+            with contextlib.closing(Monitor((f"10.77.0.{n}", self.port))) as qmp:
+                return qmp("human-monitor-command", command_line=line)
+        except OSError as e:
+            raise Refused(str(e)) from e
+
+    def start(self, halfway=lambda: None):
+        n, volumes, active = self.home, self.volumes, []
+        try:
+            for volume in volumes.values():
+                self.activate(n, volume)
+                active.append(volume)
+            halfway()
+            self.launch(n, volumes)
+        except Refused:
+            self.release(n, volumes.values() if n == self.w.sick else active)
+            raise
+
+    def stop(self):
+        self.end(self.home)
+        self.release(self.home, self.volumes.values())
+
+    def attach(self, letter, volume):
+        if self.nodes:
+            self.activate(self.home, volume)
+        self.w.sh(self.home, self.edit(f"1i virtio{LETTERS.index(letter)}: {volume}"))
+        if self.nodes:
+            drive, device = self.drive(letter, volume)
+            self.monitor(self.home, f"drive_add 0 {drive}")
+            self.monitor(self.home, f"device_add {device}")
+
+    def detach(self, letter):
+        self.w.sh(self.home, self.edit(f"/^virtio{LETTERS.index(letter)}:/d"))
+
+    def follow_storage(self, old, new):
+        self.w.sh(self.home, self.edit(f"s/ {old}:/ {new}:/"))
+
+    def move_conf(self, source, target):
+        self.w.sh(target, f"mv {self.conf(source)} {self.conf(target)}")
+
+    def migrate(self, target, halfway, options):
+        source, volumes = self.home, self.volumes
+        if not self.nodes:
+            self.move_conf(source, target)
+            return
+        try:
+            self.prepare(source, target)
+            for volume in volumes.values():
+                self.activate(target, volume, source)
+            self.launch(target, volumes, f" -incoming tcp:10.77.0.{target}:4444")
+            halfway()
+            self.monitor(source, f"migrate -d tcp:10.77.0.{target}:4444")
+            if wait_until(lambda: re.search("completed|failed|^$", self.monitor(source, "info migrate")), "the migration",
+                          self.w.patience, 0.3)[0] != "completed":
+                raise Refused("QEMU's migration has failed")
+        except Refused:
+            self.end(target)
+            self.abort(source, target, volumes.values())
+            raise
+        self.w.eventually(self.move_conf, source, target)
+        self.end(source)
+        self.commit(source, target, volumes.values())
+
+    def prepare(self, source, target):
+        self.w.sh(source, f"pvesm migrate prepare {self.vmid} --target n{target}")
+
+    def commit(self, source, target, volumes):
+        self.w.eventually(self.w.sh, source, f"pvesm migrate commit {self.vmid}")
+
+    def abort(self, source, target, volumes):
+        self.w.eventually(self.w.sh, source, f"pvesm migrate abort {self.vmid}")
+
+
+class ProxmoxGuest(PlainGuest):
+    """With the calls that qemu-server makes, in the order of tests/pve/calls.txt."""
+
+    def call(self, n, source, *call):
+        env = f"PVE_MIGRATED_FROM=n{source} " if source else ""
+        said = self.w.sh(n, env + shlex.join(pveplugin.command(call, top=self.w.site.sources_of(n))), shown=f"{env}PVE::Storage::{call[0]} {call[1]}")
+        if error := pveplugin.outcomes(said)[0].error.strip():
+            self.w.tell(f"    {error}")
+            raise Refused(error)
+
+    def activate(self, n, volume, source=None):
+        self.call(n, source, "activate_volumes", [volume])
+
+    def deactivate(self, n, volume, source=None):
+        self.call(n, source, "deactivate_volumes", [volume])
+
+    def start(self, halfway=lambda: None):
+        with self.w.holding(self.home, f"/run/lock/qemu-server/lock-{self.vmid}.conf"):
+            self.look()
+            super().start(halfway)
+
+    def prepare(self, source, target):
+        self.w.sh(source, self.edit("1i lock: migrate", source))
+
+    def commit(self, source, target, volumes):
+        self.release(source, volumes)
+        self.w.eventually(self.w.sh, target, self.edit("/^lock:/d", target))
+
+    def abort(self, source, target, volumes):
+        self.w.eventually(self.w.sh, source, self.edit("/^lock:/d", source))
+        self.release(target, volumes, source)
+
+
+class LibvirtGuest(Guest):
+    @property
+    def id(self):
+        return self.name
+
+    @property
+    def uuid(self):
+        return f"00000000-0000-4000-8000-{self.vmid:012}"
+
+    def virsh(self, verb, words=""):
+        return self.w.sh(self.home, f"virsh {verb} {self.name} {words}".strip())
+
+    def look(self):
+        nodes = self.nodes
+        for n in sorted(NODES, key=lambda n: (n not in nodes, n != self.w.witness.last_node.get(self.name))):
+            with contextlib.suppress(FileNotFoundError):
+                domain = ElementTree.parse(f"{self.w.site.top}/n{n}/disk/etc/libvirt/qemu/{self.name}.xml")
+                if domain.findtext("uuid") == self.uuid:
+                    self.home = n
+                    self.volumes = {disk.find("target").get("dev")[-1]: self.w.volume_at(disk.find("source").get("file"))
+                                    for disk in domain.findall("devices/disk[@device='disk']")}
+                    return True
+        return False
+
+    def disk(self, letter, volume):
+        path = self.w.path_of(volume)
+        return DISK.format(format=format_of(path), path=path, letter=letter, slot=pci_slot(letter))
+
+    def define(self, n, volumes):
+        self.home, self.volumes = n, volumes
+        text = DOMAIN.format(name=self.name, uuid=self.uuid, kit=self.w.site.kit, emulator=shutil.which(QEMU), host=HOST, port=self.port,
+                             disks="".join(self.disk(*item) for item in volumes.items()))
+        self.w.sh(n, f"virsh define {self.w.put(f'{self.vmid}.xml', text)}")
+
+    def undefine(self):
+        self.virsh("undefine")
+
+    def start(self, halfway=None):
+        if self.has_ha:
+            self.w.sh(self.home, f"ha-manager set vm:{self.name} --state started")
+        else:
+            self.virsh("start")
+        self.is_saved = False
+
+    def stop(self):
+        if self.has_ha:
+            self.w.sh(self.home, f"ha-manager set vm:{self.name} --state stopped")
+        else:
+            self.virsh("destroy")
+        self.wait_ended(self.home)
+
+    def attach(self, letter, volume):
+        self.virsh("attach-device", f"{self.w.put(f'vd{letter}.xml', self.disk(letter, volume))} --persistent")
+
+    def detach(self, letter):
+        self.virsh("detach-disk", f"vd{letter} --config")
+
+    def follow_storage(self, old, new):
+        """Its definition has paths."""
+
+    def migrate(self, target, halfway, options):
+        self.w.sh(self.home, f"pvesm guest migrate {self.name} n{target} --online{'' if self.has_ha else options}")
+        try:  # under HA, that command only makes a request
+            wait_until(lambda: not self.has_ha or (self.look() and {self.home, *self.nodes} == {target}), "the migration", 30, 0.1)
+        except AssertionError as e:
+            raise Refused(str(e)) from e
+
+
+GUESTS = {"qemu": PlainGuest, "pve": ProxmoxGuest, "libvirt": LibvirtGuest}

@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Plays a history in a world, and runs the checks between its steps and at its end."""
+import concurrent.futures
+import contextlib
+import dataclasses
+import threading
+import time
+
+import checks
+import faults
+from holds import Unheld
+from namespaces import NODES
+from operations import VERBS
+from owners import Refused
+
+
+class Client:
+    """Carries out one step in the background."""
+
+    def __init__(self, w, step, hold):
+        self.step, self.hold, self.future = step, hold, concurrent.futures.Future()
+        threading.Thread(target=self.run, args=(w,), daemon=True).start()
+
+    def run(self, w):
+        try:
+            VERBS[self.step.verb].act(w, self.step, self.hold)
+            self.future.set_result(True)
+        except Refused:
+            self.future.set_result(False)
+        except Exception as e:
+            self.future.set_exception(e)
+
+    def ends_within(self, seconds):
+        return bool(concurrent.futures.wait([self.future], seconds).done)
+
+
+class Player:
+    def __init__(self, overlap):
+        """A step may rightly wait for one that is held, or for a sick node. After `overlap` seconds, the player ends those."""
+        self.w, self.overlap = None, overlap
+        self.held = None
+        self.played, self.succeeded, self.were_held = [], [], []
+        self.n_read = 0  # steps of the history, with those that did not apply
+
+    def play(self, w, limit):
+        self.w = w
+        self.w.populate()
+        self.check()
+        for step in self.w.history.steps:
+            if len(self.played) == limit:
+                break
+            self.n_read += 1
+            self.w.guest.look()
+            if step := self.fitted(step):
+                self.played.append(step)
+                self.w.tell(f"## {step}")
+                self.take(step)
+                self.check()
+        self.finish()
+
+    def fitted(self, step):
+        """The step as it can be played now, or None."""
+        w = self.w
+        if step.verb == "end":
+            return step if w.held or w.sick else None
+        verb, is_busy = VERBS[step.verb], w.held or w.sick
+        if not verb.applies(w, step):
+            return None
+        hold = step.hold and bool(verb.hold) and not is_busy
+        return dataclasses.replace(step, hold=hold, crash=step.crash if verb.points and not is_busy and not hold else "")
+
+    def take(self, step):
+        w = self.w
+        if step.verb == "end":
+            self.end_disturbances()
+        elif step.hold:
+            self.hold(step)
+        elif VERBS[step.verb].is_fault:
+            self.collect(Client(w, step, Unheld()))
+            if not w.cures:
+                self.end_disturbances()
+        elif w.held or w.sick or step.crash:
+            if step.crash:
+                faults.arm_crash(w, step)
+            client = Client(w, step, Unheld())
+            if client.ends_within(w.patience if step.crash else self.overlap):
+                self.collect(client)
+            else:
+                self.end_disturbances(client)
+        else:
+            before = checks.appearance(w)
+            if not self.collect(Client(w, step, Unheld())) and VERBS[step.verb].is_atomic and not w.has_unfinished_work:
+                checks.insist(10, checks.nothing_has_changed, w, before)
+
+    def collect(self, client):
+        """Waits for it. False if it has failed."""
+        if is_done := client.future.result():
+            self.succeeded.append(client.step.verb)
+        elif self.w.sick and client.step.verb in ("move", "drain", "rename"):
+            self.w.has_unfinished_work = True
+        return is_done
+
+    def hold(self, step):
+        w = self.w
+        w.held = step
+        self.held = Client(w, step, VERBS[step.verb].hold(w, w.node_of(step)))
+        end = time.monotonic() + 30 * w.site.slowness
+        while not self.held.ends_within(0.2) and time.monotonic() < end:
+            if self.held.hold.is_reached():
+                w.tell("# it is held half-way")
+                self.were_held.append(step.verb)
+                return
+        self.end_disturbances()
+
+    def end_disturbances(self, *clients):
+        """Heals the sick node, lets the held step continue, and waits for all steps."""
+        w = self.w
+        if w.cures:
+            checks.guest_fails_over(w)
+            checks.unrelated_guest_starts(w)
+            w.tell("# the faults end")
+            order = ["full-disk", "dead-mount", "split", "power-cut", *w.site.services, "typo", "fence"]
+            for name in sorted(w.cures, key=order.index):
+                with w.site.power:
+                    w.cures.pop(name)()
+        if w.sick:
+            for n in NODES:
+                w.wait_quorum(n)
+            w.wait_linked()
+        if self.held:
+            w.tell(f"# {self.held.step.verb} continues")
+            self.held.hold.release()
+            while not self.held.ends_within(1):
+                self.held.hold.release()  # a drain begins new tasks
+            self.collect(self.held)
+        for client in clients:
+            self.collect(client)
+        self.held = w.held = w.sick = None
+
+    @property
+    def grace(self):
+        """How long storaged may take to put things right. Without a fault it has no reason to."""
+        return self.w.patience if self.w.n_faults else 2
+
+    def check(self):
+        w = self.w
+        checks.witness_is_content(w)
+        if w.held or w.sick:
+            return
+        while w.postponed:
+            w.eventually(*w.postponed.pop(0))
+        w.guest.look()
+        checks.guest_writes(w, w.guest)
+        checks.insist(min(self.grace, 20), checks.no_write_is_lost, w)
+
+    def finish(self):
+        w = self.w
+        w.tell("## the end: the guest must run, and start again")
+        if w.held or w.sick:
+            self.end_disturbances()
+            self.check()
+        checks.insist(w.patience, checks.no_work_is_left, w)
+        self.stop_guest()
+        checks.insist(self.grace, checks.guest_starts, w)
+        checks.guest_writes(w, w.guest, "starts-again")
+        self.stop_guest()
+        checks.no_write_is_lost(w)
+        checks.snapshots_are_unchanged(w)
+        checks.insist(self.grace, checks.healthy_nodes_stay_up, w)
+
+    def stop_guest(self):
+        self.w.guest.look()
+        if self.w.guest.nodes:
+            with contextlib.suppress(Refused):
+                self.w.guest.stop()

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Gives each history a new site in a process of its own, so that nothing of one history reaches the next."""
+import dataclasses
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import checks
+import kit
+from harness import REPO, die_with_parent, in_namespaces, make_mutable, run
+from history import History
+from model import Violation
+from namespaces import NODES, Namespaces
+from player import Player
+from world import World
+
+OVERLAP = 4  # seconds, see Player
+
+
+@dataclasses.dataclass
+class Outcome:
+    played: History
+    n_read: int
+    succeeded: list[str]  # verbs
+    were_held: list[str]
+    failure: str  # `CHECK: TEXT`, or empty
+    transcript: list[str]
+    folder: str = ""  # with the logs and images of a failure
+
+    @property
+    def check(self):
+        return self.failure.partition(":")[0]
+
+    def discard(self):
+        make_mutable(self.folder)
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+
+class Stage:
+    def __init__(self, build, is_lab=False, is_verbose=False):
+        self.kit = tempfile.TemporaryDirectory(prefix="storaged-kit-")
+        self.order = {"build": os.path.abspath(build), "kit": self.kit.name, "is_lab": is_lab, "is_verbose": is_verbose}
+        kit.make(self.kit.name)
+
+    def close(self):
+        self.kit.cleanup()
+
+    def play(self, history, limit=None, overlap=OVERLAP):
+        top = tempfile.mkdtemp(prefix="storaged-random-")
+        os.chmod(top, 0o755)
+        order = {**self.order, "history": str(history), "top": top, "limit": limit, "overlap": overlap}
+        if any(option.startswith("old") for option in history.options):
+            order["old"] = run(f"{REPO}/tests/upgrade/release", "0.3.0", timeout=None).out.strip()
+        argv = [sys.executable, os.path.abspath(__file__)]
+        said = subprocess.run(argv if order["is_lab"] else in_namespaces(argv), input=json.dumps(order), stdout=subprocess.PIPE, text=True,
+                              preexec_fn=die_with_parent, check=True)
+        members = json.loads(said.stdout)
+        outcome = Outcome(**{**members, "played": History.parse(members["played"]), "folder": top})
+        if not outcome.failure:
+            outcome.discard()
+        return outcome
+
+
+def make_site(order, history):
+    if order["is_lab"]:
+        from labsite import LabSite
+        return LabSite(order["top"], order["build"])
+    return Namespaces(history, order["top"], order["kit"], {n: order["old" if f"old{n}" in history.options else "build"] for n in NODES})
+
+
+def perform(order):
+    history, transcript, failure, begun = History.parse(order["history"]), [], "", time.monotonic()
+
+    def tell(line):
+        transcript.append(line.replace(order["top"], "$T"))
+        if order["is_verbose"]:
+            print(f"{time.monotonic() - begun:6.1f} {transcript[-1]}", file=sys.stderr)
+
+    site = make_site(order, history)
+    player = Player(order["overlap"] * site.slowness)
+    try:
+        try:
+            site.up()
+            player.play(World(site, history, tell), order["limit"])
+        finally:
+            checks.nothing_has_crashed(site)  # it would be the cause of any other failure
+    except Violation as e:
+        failure = str(e).replace(order["top"], "$T")
+    except Exception:
+        failure = "harness: " + traceback.format_exc()
+    finally:
+        told = list(transcript)
+        site.down()
+    return {"played": str(history.with_steps(player.played)), "n_read": player.n_read, "succeeded": player.succeeded,
+            "were_held": player.were_held, "failure": failure, "transcript": told}
+
+
+if __name__ == "__main__":
+    print(json.dumps(perform(json.load(sys.stdin))), flush=True)
+    os._exit(0)  # clients may still wait for a node

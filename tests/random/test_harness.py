@@ -1,0 +1,95 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The parts of the random tests that need no cluster: a check that can't fail would hide every fault."""
+import json
+import os
+import re
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import generate
+import known
+import model
+from harness import BUILD, main
+from history import History, shrink
+from model import Run, mismatch
+from operations import VERBS
+
+
+def written(*runs):
+    """The stamps of a disk after these (incarnation, rounds)."""
+    stamps = [model.ZEROES] * model.SLOTS
+    for incarnation, rounds in runs:
+        for number in rounds:
+            for slot in model.slots_of(incarnation, number):
+                stamps[slot] = (incarnation, number)
+    return stamps
+
+
+class Model(unittest.TestCase):
+    def test_any_instant_within_the_bounds_is_right(self):
+        for last in range(8, 16):
+            self.assertEqual(mismatch([Run(7, 10, 13)], written((7, range(1, last + 1)))) is None, 10 <= last <= 13, last)
+
+    def test_only_an_unconfirmed_round_may_be_incomplete(self):
+        stamps = written((7, range(1, 12)))
+        stamps[model.slots_of(7, 11)[2]] = model.ZEROES
+        self.assertIsNone(mismatch([Run(7, 10, 13)], stamps))
+        self.assertIn("has zeroes instead of round 11", mismatch([Run(7, 11, 13)], stamps))
+
+    def test_a_copy_with_a_gap_is_no_instant(self):
+        stamps = written((7, [1, 2, 5]))
+        self.assertIsNotNone(mismatch([Run(7, 2, 9)], stamps))
+        self.assertIsNone(mismatch([Run(7, 2, 9)], stamps, is_instant=False))
+
+    def test_stale_foreign_and_torn_sectors_are_found(self):
+        state, old, new = [Run(7, 3000, 3000), Run(9, 5, 5)], (7, range(1, 3001)), (9, range(1, 6))
+        self.assertIsNone(mismatch(state, written(old, new)))
+        self.assertIn("20 sectors are wrong", mismatch(state, written(new, old)))
+        self.assertIn("writer 8", mismatch(state, written(old, new, (8, [100]))))
+        self.assertEqual(model.stamp_of(model.sector_of((7, 1))[:256] + model.sector_of((7, 2))[256:]), model.GARBAGE)
+
+    def test_an_unknown_rollback_keeps_both_states(self):
+        before, after = written((7, [1])), written((7, [1]), (90, [1, 2]))
+        for is_done, expected in ((True, [before]), (False, [after]), (None, [before, after])):
+            disk = model.Disk(Run(7, 1, 1))
+            disk.snapshots["s"] = disk.watch()()
+            disk.confirm(90, 2)
+            disk.begin_rollback("s")(is_done)
+            self.assertTrue([s for s in (before, after) if not all(mismatch(state, s) for state in disk.watch()())] == expected, is_done)
+
+
+class Histories(unittest.TestCase):
+    def test_what_is_printed_can_be_played(self):
+        for history in (*generate.pairs(1)[:50], *(generate.seeded(seed, 5) for seed in range(20))):
+            self.assertEqual(History.parse(str(history)), history)
+
+    def test_a_seed_decides_the_history(self):
+        self.assertEqual(generate.seeded(5, 10), generate.seeded(5, 10))
+        self.assertNotEqual(generate.seeded(5, 10), generate.seeded(6, 10))
+
+    def test_a_failure_is_shrunk_to_what_it_needs(self):
+        history = History.parse("libvirt raw ha old2: move; hold start; copy b; end; kill there; rescue b alias there; stop; free")
+        shortest = shrink(history, lambda h: h if re.search("ha.*start.*rescue.* alias", str(h)) else None)
+        self.assertEqual(str(shortest), "libvirt raw ha: start; rescue b alias")
+
+    def test_the_tours_have_all_verbs(self):
+        self.assertEqual({step.verb for line in known.lines_of("tours") for step in History.parse(line).steps}, {*VERBS, "end"})
+
+    def test_a_known_failure_matches_its_own_history(self):
+        for entry in known.load():
+            self.assertRegex(str(entry.history), entry.after, entry.name)
+
+    def test_each_route_that_changes_something_has_a_verb_or_an_excuse(self):
+        paths = json.loads(Path(BUILD, "openapi.json").read_text())["paths"]
+        routes = [f"{method.upper()} {path}" for path in paths for method in paths[path] if method in ("post", "put", "delete")]
+        patterns = [re.escape(route).replace("\\ ", " .*") + "$" for verb in VERBS.values() for route in verb.routes]
+        patterns += known.lines_of("excused-routes")
+        self.assertEqual([route for route in routes if not any(re.search(pattern, route) for pattern in patterns)], [])
+        self.assertEqual([pattern for pattern in patterns if not any(re.search(pattern, route) for route in routes)], [])
+
+
+if __name__ == "__main__":
+    main()
