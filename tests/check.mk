@@ -5,7 +5,7 @@ SECONDS ?= 60
 .PHONY: asan-programs release-first release-0.3.0 check-commit check-changed check-fast check-unit check-system check-fault soak-tests
 
 # tests/run builds what these need.
-check: ## all tests (hours); resumes where it was stopped, with KEEP=1 also after an edit
+check: ## all tests but the tier soak (hours); resumes where it was stopped, with KEEP=1 also after an edit
 	$(Q)tests/run --lab-jobs $(LAB_JOBS) $(if $(KEEP),--keep) all
 
 check-commit: ## before a commit: build, lint and the cheap tests of what differs from BASE=HEAD
@@ -53,10 +53,16 @@ bench: all ## run the benchmarks; results also go to build/bench*.json
 soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests at their full counts (hours)
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/soak.py $(SECONDS)
 	$(Q)$(MAKE) --no-print-directory soak-tests
+	$(Q)$(MAKE) --no-print-directory soak-random
 	$(Q)$(MAKE) --no-print-directory soak-ha
 	$(Q)$(MAKE) --no-print-directory soak-asan
 	$(Q)$(MAKE) --no-print-directory soak-lab
 	$(Q)$(MAKE) --no-print-directory soak-other-debian
+
+.PHONY: soak-random
+soak-random: all ## all pairs of operations, then new seeds for MINUTES=60
+	$(Q)tests/random/run --build $(B) --jobs 4 --seed $$(date +%s) --pairs
+	$(Q)tests/random/run --build $(B) --jobs 4 --seed $$(date +%s) --seeds 10000 --minutes $(or $(MINUTES),60)
 
 soak-asan: ## all system tests with address and undefined-behaviour sanitizer
 	$(Q)$(MAKE) --no-print-directory ASAN=1 all contract-binaries

@@ -3,7 +3,6 @@
 import hashlib
 import json
 import os
-import re
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -16,13 +15,6 @@ def git(*words: str) -> str:
     except FileNotFoundError:
         return ""
     return done.stdout if done.returncode == 0 else ""
-
-
-def slice_of_commit(count: int) -> int:
-    """By the hash of HEAD, unless its message has a line `Test-Slice: N`. Neither needs more history than one commit."""
-    commit, _, message = git("log", "-1", "--format=%H%n%B").partition("\n")
-    named = re.search(r"^Test-Slice: *(\d+) *$", message, re.M)
-    return int(named[1]) if named else int(commit or "0", 16) % count + 1
 
 
 def differing(base: str) -> list[str]:

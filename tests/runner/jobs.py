@@ -42,7 +42,7 @@ class Job:
     @property
     def is_brief(self) -> bool:
         """One line of output, unless it failed."""
-        return not self.part.source.endswith(".py")
+        return not self.part.source.endswith(".py") and not self.name.startswith("random/")
 
     @property
     def timeout(self) -> float:
@@ -141,11 +141,11 @@ class Pool:
 
 def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_start: Callable[[Job], None], on_end: Callable[[Job], None]) -> None:
     """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane.
-    The lint of C runs with the labs: a slice often has one long lab, which leaves a processor free."""
+    Lint runs with the labs: a tier often has one long lab, which leaves a processor free."""
     pool = Pool(on_start, on_end)
     idle = [job for job in jobs if "idle" in job.part.needs]
     together = [job for job in jobs if not job.part.needs & {"alone", "idle"}]
-    labs = [job for job in together if job.part.is_lab or job.name == "lint/c"]
+    labs = [job for job in together if job.part.is_lab or job.name.startswith("lint/")]
     try:
         for job in idle:
             pool.start(job)

@@ -9,19 +9,25 @@ from pathlib import Path
 
 TABLE = Path("tests/parts")
 WEB_BENCHMARK = "web/tests/speed.test.ts"
-ALWAYS = "always"
-ALWAYS_BUDGET, SLICE_BUDGET = 900, 750  # CPU seconds. With packages, builds and images, that fills 30 minutes on two processors.
+ALWAYS, SOAK = "always", "soak"
+GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
+GATE_BUDGET, CHECK_BUDGET = 2100, 13000  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
-NEEDS = IMAGES | {"release", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "idle", "once"}
+NEEDS = IMAGES | {"release", "0.3.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "idle", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",
     "layers": "make check-layers",
     "libfuzzer": "make check-libfuzzer",
     "lint/c": "tools/lint c",
+    "lint/c-unreleased": "tools/lint --unreleased c",
     "lint/scripts": "tools/lint scripts",
     "lint/web": "tools/lint web",
     "other-debian": "make in-other-debian",
+    "random/known": "tests/random/run --known --mended --jobs 6",
+    "random/lab": "tests/random/run --lab --seed 1 --operations 25",
+    "random/pairs": "tests/random/run --pairs --sample 80 --jobs 3",
+    "random/seeds": "tests/random/run --tours --seed 1 2 --operations 20 --jobs 2",
     "table": "tests/run --verify",
     "unit-optimized": "make check-unit",
 }
@@ -33,7 +39,7 @@ class Part:
     name: str  # `system/move/test_move`, or `system/move/test_move:WORD,WORD` for some of its tests
     seconds: float = 1
     is_estimate: bool = True
-    tier: str = ALWAYS  # or the number of a slice
+    tier: str = ALWAYS  # or the number of a slice, or SOAK
     needs: frozenset[str] = frozenset()
     covers: tuple[str, ...] = ()
 
@@ -55,7 +61,7 @@ class Part:
 
     @property
     def is_lab(self) -> bool:
-        return self.name.startswith("lab/")
+        return self.name.startswith(("lab/", "random/lab"))
 
     @property
     def is_sanitized(self) -> bool:
@@ -75,7 +81,7 @@ def parse_line(line: str) -> Part | None:
     """None for a comment."""
     if not line.strip() or line.startswith("#"):
         return None
-    found = re.fullmatch(r"(\S+) +(~?)(\d+(?:\.\d+)?) +(always|[1-9]\d*) +(\S+)(.*)", line)
+    found = re.fullmatch(r"(\S+) +(~?)(\d+(?:\.\d+)?) +(always|soak|[1-9]\d*) +(\S+)(.*)", line)
     if not found:
         raise ValueError(f"{TABLE}: invalid line '{line}': write NAME SECONDS TIER NEEDS COVERS...")
     needs = frozenset(found[5].split(",")) - {"-"}
@@ -124,7 +130,7 @@ def problems(parts: list[Part]) -> list[str]:
 
 
 def slices(parts: list[Part]) -> list[int]:
-    return sorted({int(part.tier) for part in parts if part.tier != ALWAYS})
+    return sorted({int(part.tier) for part in parts if part.tier.isdigit()})
 
 
 def selectors(part: Part, parts: list[Part]) -> list[str]:
@@ -179,14 +185,15 @@ def closeness(part: Part, changed: list[str]) -> int:
 
 
 def tier_title(tier: str) -> str:
-    return "the always tier" if tier == ALWAYS else f"slice {tier}"
+    return f"slice {tier}" if tier.isdigit() else f"the {tier} tier"
 
 
 def overruns(seconds: dict[str, float]) -> list[str]:
-    """A sentence for each tier whose CPU seconds exceed its budget."""
-    budgets = {tier: ALWAYS_BUDGET if tier == ALWAYS else SLICE_BUDGET for tier in seconds}
-    return [f"over budget: {tier_title(tier)} takes {seconds[tier]:.0f} CPU seconds, its budget is {budget}: move or split a part in {TABLE}"
-            for tier, budget in budgets.items() if seconds[tier] > budget]
+    """A sentence for each budget that these CPU seconds, by tier, exceed."""
+    totals = (("the gate", sum(seconds.get(tier, 0) for tier in GATE), GATE_BUDGET),
+              ("make check", sum(seconds.values()) - seconds.get(SOAK, 0), CHECK_BUDGET))
+    return [f"over budget: {name} takes {total:.0f} CPU seconds, its budget is {budget}: move a part in {TABLE}"
+            for name, total, budget in totals if total > budget]
 
 
 def record(measured: dict[str, float]) -> int:

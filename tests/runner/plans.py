@@ -21,7 +21,7 @@ def of_tiers(table: list[Part], tiers: set[str]) -> Plan:
     if unknown:
         raise ValueError(f"there is no slice {min(unknown)}: use 1 to {len(slices(table))}")
     return Plan([part for part in table if part.tier in tiers], [part for part in table if part.tier not in tiers],
-                "`tests/run --slice N` runs a slice, `make check` all")
+                "`tests/run --slice N` runs a slice, `make check` all slices")
 
 
 def covering(table: list[Part], changed: list[str]) -> list[Part]:
@@ -45,7 +45,7 @@ def before_commit(table: list[Part], changed: list[str]) -> Plan:
 
 
 def rest_of_change(table: list[Part], changed: list[str]) -> Plan:
-    """All slices' parts that cover the change, and what the check before a commit had no time for."""
+    """All heavy parts that cover the change, and what the check before a commit had no time for."""
     left_out = before_commit(table, changed).left_out
     return Plan([part for part in covering(table, changed) if part in left_out or part.tier != ALWAYS])
 

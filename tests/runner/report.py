@@ -8,7 +8,7 @@ import textwrap
 from pathlib import Path
 
 from .jobs import TOTALS, Job
-from .parts import ALWAYS, Part, overruns, slices, tier_title
+from .parts import ALWAYS, SOAK, Part, overruns, slices, tier_title
 
 EXPECTED_SKIPS = Path("tests/expected-skips")
 COSTLIEST = 20  # parts that the summary names with their times
@@ -57,7 +57,7 @@ def names(title: str, parts: list[Part]) -> None:
 def tiers(parts: list[Part]) -> None:
     """Each tier of these parts, with its cost on record."""
     seconds = {}
-    for tier in (ALWAYS, *map(str, slices(parts))):
+    for tier in (ALWAYS, *map(str, slices(parts)), SOAK):
         members = [part for part in parts if part.tier == tier]
         if members:
             seconds[tier] = sum(part.seconds for part in members)

@@ -62,20 +62,24 @@ class Project(DaemonTest):
     def ran(self, *words, rc=0):
         return {line for line in self.call("tests/run", *words, rc=rc).lines if line.startswith("ran ")}
 
-    def test_ci_runs_the_always_tier_and_a_slice_and_names_the_rest(self):
-        self.assertEqual(self.ran("ci", "--slice", "2"), {QUICK, LONG})
-        r = self.call("tests/run", "ci", "--slice", "1")
+    def test_ci_runs_the_gate_and_names_the_rest(self):
+        self.assertEqual(self.ran("ci", "--slice", "2"), {QUICK, HEAVY, LONG})
+        r = self.call("tests/run", "ci")
         self.assertRegex(r.out, r"Left out.*\nslice 2 \(200 CPU s.*system/test_heavy")
         self.assertEqual(r.lines[-1], "2 passed, 0 failed, 0 skipped")
         self.assertIn("there is no slice 3: use 1 to 2", self.call("tests/run", "--slice", "3", rc=1).err)
 
-    def test_the_commit_chooses_the_slice_also_in_a_shallow_clone(self):
-        by_hash = int(self.git("rev-parse", "HEAD"), 16) % 2 + 1
-        self.assertEqual(self.ran("ci"), {QUICK, (HEAVY, LONG)[by_hash - 1]})
-        for number in (1, 2):
-            self.commit(f"more\n\nTest-Slice: {number}")
-            self.git("clone", "-q", "--depth=1", f"file://{self.top}", f"../clone{number}")
-            self.assertEqual(self.call(f"../clone{number}/tests/run", "--which-slice").lines, [str(number)])
+    def test_the_gate_is_the_same_for_every_commit(self):
+        for message in ("more", "more\n\nTest-Slice: 2"):
+            self.commit(message)
+            self.assertEqual(self.ran("ci"), {QUICK, HEAVY})
+
+    def test_the_soak_tier_runs_by_name_or_for_a_change(self):
+        self.write("tests/parts", PARTS.replace("~200  2", "~200  soak"))
+        self.assertEqual(self.ran("all"), {QUICK, HEAVY})
+        self.assertIn(LONG, self.ran("system"))
+        self.write("heavy/new.c", "")
+        self.assertIn(LONG, self.ran("changed"))
 
     def test_only_an_expected_skip_passes_in_ci(self):
         for reason, rc in ("expected", 0), ("no tun", 1):
@@ -190,11 +194,11 @@ class Project(DaemonTest):
 
     def test_an_idle_part_takes_no_lane(self):
         """Neither can end before the other has begun."""
-        self.write("tests/parts", PARTS.replace("once", "idle,once"))
+        self.write("tests/parts", PARTS.replace("1       -   ", "1       idle"))
         self.write("build/quick", "open('build/pipe').read()")
         self.write("build/heavy", "open('build/pipe', 'w').close()")
         os.mkfifo(self.top / "build/pipe")
-        self.assertEqual(self.ran("ci", "--slice", "2", "--jobs", "1"), {QUICK, LONG})
+        self.assertEqual(self.ran("ci", "--jobs", "1"), {QUICK, HEAVY})
 
     def test_a_changed_helper_runs_the_tests_that_use_it(self):
         self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/server"\n')
@@ -219,8 +223,9 @@ class Project(DaemonTest):
 
     def test_a_tier_over_its_budget_says_so(self):
         self.assertNotIn("over budget", self.call("tests/run", "--list").out)
-        self.write("tests/parts", PARTS.replace("~200", "2000"))
-        self.assertIn("over budget: slice 2 takes 2000 CPU seconds", self.call("tests/run", "ci", "--slice", "1").out)
+        for old, new, words in (("~10", "3000", "the gate takes 3001"), ("~200", "20000", "make check takes 20011")):
+            self.write("tests/parts", PARTS.replace(old, new))
+            self.assertIn(f"over budget: {words} CPU seconds", self.call("tests/run", "--list").out)
 
     def programs(self, *names):
         """A PATH with only these, and stand-ins that do nothing for those that end in !."""
