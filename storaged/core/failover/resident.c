@@ -156,15 +156,32 @@ static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct 
         return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
 }
 
+/* It may reach the disk through a link or a pool. Only libvirt can tell, which the gate can't ask from its hook. */
+static bool writes_to_guest(Job *j, const Resident *r)
+{
+        AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
+
+        if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
+            r->guest.runner->list_volumes(j, &r->guest, &written, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < written.n; i++)
+                if (strlist_has(&shared, written.items[i]))
+                        return true;
+        return false;
+}
+
 /* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
 static int identify(Job *j, Resident *r, struct storaged_error *err)
 {
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int n = job_ha_identify(j, r->guest.id, &uuid, r->is_owner ? &r->record : NULL, &why);
+        int n = job_ha_identify(j, r->guest.id, r->guest.name, r->is_owner ? &r->record : NULL, &why);
 
         if (n < 0)
                 return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+        if (n == HA_IDENTITY_NAMESAKE && writes_to_guest(j, r))
+                n = HA_IDENTITY_COPY;
         r->uuid = uuid;
         r->identity = (enum ha_identity) n;
         if (resident_has_namesake(r))
@@ -231,6 +248,13 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
                 return error_set(err, -EEXIST,
                                  "node '%s' has another domain named '%s': rename it with virsh domrename",
                                  r->core->node, r->guest.name);
+        /* libvirt refuses the cluster's definition while another UUID has its name. */
+        if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
+                n = r->guest.runner->undefine(j, &r->guest, err);
+                if (n < 0)
+                        return n;
+                r->identity = HA_IDENTITY_UNKNOWN;
+        }
         n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
         if (n < 0)
                 return n;
@@ -396,7 +420,7 @@ static int evict(Job *j, Resident *r, struct storaged_error *err)
 
         if (n < 0 || resident_has_namesake(r))
                 return n;
-        if (resident_is_domain(r) && r->identity != HA_IDENTITY_SAME && (r->pid > 0 || r->is_defined))
+        if (resident_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
                 return error_set(err, -ENODATA,
                                  "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
                                  "remove or rename that",

@@ -3,8 +3,10 @@
 
 #include "base/fs.h"
 #include "base/macro.h"
+#include "core/config/config.h"
 #include "core/ha-store/report.h"
 #include "core/job/record.h"
+#include "wire/guest.h"
 
 /* libvirt has formatted the XML: the domain's own UUID comes before its metadata and devices. */
 static HaUuid find_uuid(const char *xml)
@@ -17,7 +19,8 @@ static HaUuid find_uuid(const char *xml)
         return uuid;
 }
 
-HaUuid ha_uuid_read_local(const Core *c, const char *name)
+/* The caller frees it. NULL: there is no such domain. */
+static char *read_local(const Core *c, const char *name)
 {
         static const char *const tops[] = { "etc", "run" };
 
@@ -26,9 +29,16 @@ HaUuid ha_uuid_read_local(const Core *c, const char *name)
 
                 if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, tops[i], name) >= 0 &&
                     fs_read_file(path, RECORD_SIZE_MAX, &xml, NULL) >= 0)
-                        return find_uuid(xml);
+                        return TAKE(xml);
         }
-        return (HaUuid) { "" };
+        return NULL;
+}
+
+HaUuid ha_uuid_read_local(const Core *c, const char *name)
+{
+        AUTO(freep) char *xml = read_local(c, name);
+
+        return find_uuid(xml);
 }
 
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err)
@@ -48,20 +58,109 @@ static bool has_had_guest(const Core *c, const char *id)
         return record_path(&c->paths, RECORD_HA_SYNCED, id, &path) >= 0 && fs_exists(path) > 0;
 }
 
-int job_ha_identify(Job *j, const char *id, const HaUuid *local, const HaRecord *owned, struct storaged_error *err)
+static const char *find_before(const char *text, const char *end, const char *word)
 {
-        HaUuid published;
+        return memmem(text, (size_t) (end - text), word, strlen(word));
+}
+
+/* The paths or network names of the disks that the domain writes to, and that are not meant for several guests. */
+static int list_own_disks(const char *xml, StrList *ret)
+{
+        static const char *const keys[] = { " file='", " dev='", " name='" };
+        const char *end;
+        int r = 0;
+
+        for (; r >= 0 && (xml = strstr(xml, "<disk ")) && (end = strstr(xml, "</disk>")); xml = end) {
+                const char *source = find_before(xml, end, "<source "), *value = NULL;
+
+                if (!source || find_before(xml, end, "<readonly/>") || find_before(xml, end, "<shareable/>"))
+                        continue;
+                for (size_t i = 0; !value && i < ELEMENTSOF(keys); i++)
+                        value = find_before(source, strchrnul(source, '>'), keys[i]);
+                if (!value)
+                        continue;
+                value += strcspn(value, "'") + 1;
+                r = strlist_add(ret, value, strcspn(value, "'"));
+        }
+        return r;
+}
+
+int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
+{
+        AUTO(strlist_deinit) StrList of_a = STRLIST_INIT, of_b = STRLIST_INIT;
+
+        if (list_own_disks(a, &of_a) < 0 || list_own_disks(b, &of_b) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < volumes->n; i++) {
+                size_t n_named = 0, n_common = 0; /* a local disk may have the same file name */
+
+                for (size_t k = 0; k < of_b.n; k++) {
+                        const char *slash = strrchr(of_b.items[k], '/');
+
+                        if (!slash || !str_eq(slash + 1, volid_get_file_name(volumes->items[i])))
+                                continue;
+                        n_named++;
+                        n_common += strlist_has(&of_a, of_b.items[k]);
+                }
+                if (n_common > 0 && n_common == n_named)
+                        return 1;
+        }
+        return 0;
+}
+
+typedef struct ProfileQuery {
+        const char *id;
+        HaProfile *profile;
+} ProfileQuery;
+
+static int load_profile(Core *c, void *data, struct storaged_error *err)
+{
+        const ProfileQuery *q = data;
+
+        return ha_profile_load(&c->paths, q->id, q->profile, err);
+}
+
+int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        int r = job_aside(j, load_profile, &(ProfileQuery) { id, &profile }, err);
+
+        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++) {
+                const StorageConfig *s = config_find(job_get_core(j)->config, profile.storages.items[i]);
+
+                for (size_t k = 0; s && s->is_shared && k < profile.volumes.n; k++)
+                        if (volid_is_on(profile.volumes.items[k], s->id) &&
+                            strlist_adds(ret, profile.volumes.items[k]) < 0)
+                                return error_oom(err);
+        }
+        return r;
+}
+
+int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err)
+{
+        AUTO(freep) char *local = read_local(job_get_core(j), name), *published = NULL;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        HaUuid ours = find_uuid(local), theirs;
         int r;
 
-        if (!local->text[0])
+        if (!local || !ours.text[0])
                 return HA_IDENTITY_UNKNOWN;
         /* The cluster's copy follows the owner's, even if the guest was installed anew there. */
         if (owned && (!owned->is_guarded || has_had_guest(job_get_core(j), id)))
                 return HA_IDENTITY_SAME;
-        r = job_ha_uuid_read(j, id, &published, err);
+        r = job_ha_definition_read(j, id, &published, err);
         if (r < 0)
                 return r;
-        if (!published.text[0])
+        theirs = find_uuid(published);
+        if (!published || !theirs.text[0])
                 return HA_IDENTITY_UNKNOWN;
-        return str_eq(local->text, published.text) ? HA_IDENTITY_SAME : HA_IDENTITY_NAMESAKE;
+        if (str_eq(ours.text, theirs.text))
+                return HA_IDENTITY_SAME;
+        r = job_ha_list_shared_volumes(j, id, &volumes, err);
+        if (r < 0)
+                return r;
+        r = ha_domains_share_disk(local, published, &volumes);
+        if (r < 0)
+                return error_oom(err);
+        return r > 0 ? HA_IDENTITY_COPY : HA_IDENTITY_NAMESAKE;
 }

@@ -11,6 +11,7 @@ typedef struct HaUuid {
 enum ha_identity {
         HA_IDENTITY_UNKNOWN, /* this node or the cluster has no definition */
         HA_IDENTITY_SAME,
+        HA_IDENTITY_COPY, /* it has another UUID, but writes to a disk of the guest */
         HA_IDENTITY_NAMESAKE,
 };
 
@@ -18,5 +19,9 @@ enum ha_identity {
 HaUuid ha_uuid_read_local(const Core *c, const char *name);
 /* That in the cluster's definition of the resource. */
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err);
+/* Appends the volumes that the resource's domain has on shared storages. */
+int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err);
+/* 1 if both definitions write to one of these volumes of `b` by the same path, else 0; or -ENOMEM. */
+int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes);
 /* Returns enum ha_identity, or an error. `owned` is the resource's record if this node is its owner, else NULL. */
-int job_ha_identify(Job *j, const char *id, const HaUuid *local, const HaRecord *owned, struct storaged_error *err);
+int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err);

@@ -305,11 +305,8 @@ int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resou
         int r = load_store(j, ret, name, err), i = r < 0 ? HA_NONE : ha_store_find(ret, name);
         const char *id = i == HA_NONE ? NULL : ret->policy.resources[i].section->id;
 
-        if (id && !str_eq(id, name)) {
-                const HaUuid local = ha_uuid_read_local(job_get_core(j), name);
-
-                r = job_ha_identify(j, id, &local, ret->records[i].owner == ret->self ? &ret->records[i] : NULL, err);
-        }
+        if (id && !str_eq(id, name))
+                r = job_ha_identify(j, id, name, ret->records[i].owner == ret->self ? &ret->records[i] : NULL, err);
         if (r < 0)
                 return r;
         *ret_resource = r == HA_IDENTITY_NAMESAKE ? HA_NONE : i;

@@ -271,6 +271,30 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.n3.online() == ["n1", "n3"] and self.n3.is_writable(), "n2 is lost")
         self.cli_refused(self.n3.d.pvesm("free", volume, check=False), text="web")
 
+    def test_a_new_owner_replaces_a_copy_that_it_could_not_remove_before(self):
+        self.add()
+        self.n1.virsh("destroy", "web")
+        self.wait_stopped()
+        self.n2.d.stop()
+        self.define(self.n2, "web", self.disk)
+        self.n2.libvirtd.kill()
+        self.n2.start()
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "n2 may take the guest")
+        self.wait(lambda: self.record("web").get("owner") == "n2", "n2 is the owner")
+        self.n2.libvirtd.start()
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_runs("web", self.n2)
+
+    def test_a_domain_with_another_uuid_on_the_same_disk_is_a_copy(self):
+        self.add()
+        link = Path(self.tmp, "link.raw")
+        link.symlink_to(self.disk)
+        self.define(self.n2, "web", self.disk)
+        self.define(self.n3, "web", link)
+        self.wait_only_on(self.n1)
+        self.n1.lose_power()
+        self.wait_runs("web", self.n2, self.n3)
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
@@ -305,7 +329,7 @@ class Libvirt(LibvirtCase):
         self.cli_refused(self.n1.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
 
         self.n2.d.stop()  # or it would remove the definition first
-        self.n2.virsh("define", Path(self.n1.root, "etc/libvirt/qemu/web.xml").resolve())
+        self.define(self.n2, "web", self.disk)
         self.cli_refused(self.n2.virsh("start", "web", check=False), text="storaged can't be asked")
         self.n2.start()
         self.cli_refused(self.n2.virsh("start", "web", check=False))

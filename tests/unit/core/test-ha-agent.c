@@ -8,8 +8,10 @@
 
 #include "core/failover/disks.h"
 #include "core/guest/portable.h"
+#include "core/ha-store/identity.h"
 
 #define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
+#define XML(source, more) "<disk device='disk'><source " source "/>" more "</disk>"
 
 static const StrList shared = { .items = (char *[]) { "san", "filer", NULL }, .n = 2 };
 
@@ -111,6 +113,29 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .is_domain = true }), HA_ORPHAN_KEEP);
 }
 
+static void a_copy_writes_to_a_shared_volume_of_the_guest(void **state)
+{
+        static const struct {
+                const char *local, *published; /* NULL: the same */
+                int is_copy;
+        } rows[] = {
+                { XML("file='/nfs/1/a.raw' index='2'", ""), XML("file='/nfs/1/a.raw'", ""), 1 },
+                { XML("file='/cd'", "<readonly/>") XML("dev='/dev/san/b'", ""), NULL, 1 },
+                { XML("protocol='rbd' name='pool/b'", ""), NULL, 1 },
+                { XML("dev='/dev/san/b'", "<readonly/>"), NULL, 0 },
+                { XML("dev='/dev/san/b'", "<shareable/>"), NULL, 0 },
+                { XML("file='/local/web.raw'", ""), NULL, 0 },
+                { XML("dev='/dev/local/b'", ""), XML("dev='/dev/local/b'", "") XML("dev='/dev/san/b'", ""), 0 },
+                { XML("file='/top'", "<backingStore><source dev='/dev/san/b'/></backingStore>"), NULL, 0 },
+        };
+        const StrList volumes = { .items = (char *[]) { "filer:1/a.raw", "san:b", NULL }, .n = 2 };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+                assert_int_equal(ha_domains_share_disk(rows[i].local, rows[i].published ?: rows[i].local, &volumes),
+                                 rows[i].is_copy);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -119,6 +144,7 @@ int main(void)
                 cmocka_unit_test(a_profile_names_each_storage_once),
                 cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
                 cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
+                cmocka_unit_test(a_copy_writes_to_a_shared_volume_of_the_guest),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
