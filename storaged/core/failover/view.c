@@ -11,6 +11,7 @@
 #include "core/fencing/step.h"
 #include "core/guest/policy.h"
 #include "core/guest/portable.h"
+#include "core/ha-store/identity.h"
 
 void ha_view_deinit(HaView *v)
 {
@@ -104,9 +105,9 @@ static void observe_node(Core *c, HaView *v, int node)
         };
 }
 
-static int find_guest(const HaView *v, const char *id)
+static int find_guest(const HaView *v, const char *id, const HaRecord *record)
 {
-        HaNodeSet running = 0, defined = 0, held = 0, found;
+        HaNodeSet running = 0, defined = 0, held = 0, namesakes = 0, answering = 0, found;
         bool have_all_looked = true;
 
         for (int i = 0; i < v->store.policy.n_nodes; i++) {
@@ -118,7 +119,11 @@ static int find_guest(const HaView *v, const char *id)
                 running |= row && row->is_running ? ha_node_bit(i) : 0;
                 defined |= row && row->is_defined ? ha_node_bit(i) : 0;
                 held |= row && row->is_held_elsewhere ? ha_node_bit(i) : 0;
+                namesakes |= row && row->has_namesake ? ha_node_bit(i) : 0;
+                answering |= ha_node_bit(i);
         }
+        if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
+                defined = namesakes;
         found = running ?: have_all_looked ? defined : 0;
         return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
 }
@@ -137,8 +142,8 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                 f->report =
                         (HaReport) { row->order, row->outcome,
                                      ha_presence_note(c, section->id, row->order * 8 + row->outcome), row->ran_usec };
-        f->found_on = find_guest(v, section->id);
-        for (int node = 0; node < v->store.policy.n_nodes; node++) {
+        f->found_on = find_guest(v, section->id, &v->store.records[i]);
+        for (int node = 0; !v->store.records[i].is_released && node < v->store.policy.n_nodes; node++) {
                 row = ha_node_report_find(&v->reports[node], section->id);
                 f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
         }

@@ -23,5 +23,7 @@ int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error 
 int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err);
 /* 1 if both definitions write to one of these volumes of `b` by the same path, else 0; or -ENOMEM. */
 int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes);
+/* Whether a namesake may take the place of a guest that none of the answering nodes has. */
+bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes);
 /* Returns enum ha_identity, or an error. `owned` is the resource's record if this node is its owner, else NULL. */
 int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err);

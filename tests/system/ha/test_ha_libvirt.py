@@ -295,6 +295,19 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait_runs("web", self.n2, self.n3)
 
+    def test_a_guest_that_was_reinstalled_elsewhere_is_adopted(self):
+        self.add()
+        for text, old, new in (("", self.n1, self.n2), ("vm: web\n\tstate ignored\n", self.n2, self.n3)):
+            self.write_ha("resources.cfg", text)
+            self.wait(lambda: self.record("web").get("released"), "web is left alone")
+            old.virsh("destroy", "web")
+            old.virsh("undefine", "web")
+            disk = self.guests["web"] = new.d.path(new.d.alloc("shared", 200, size="1M"))
+            self.define(new, "web", disk)
+            self.write_ha("resources.cfg", "vm: web\n")
+            self.wait_runs("web", new)
+            self.assertIn(disk, Path(new.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
+
     def status(self, n):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()

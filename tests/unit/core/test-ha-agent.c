@@ -136,6 +136,17 @@ static void a_copy_writes_to_a_shared_volume_of_the_guest(void **state)
                                  rows[i].is_copy);
 }
 
+static void a_namesake_replaces_only_a_guest_that_is_known_to_be_gone(void **state)
+{
+        (void) state;
+        assert_true(ha_may_be_reinstalled(&(HaRecord) { .owner = 0 }, 03, 3));
+        assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = 2 }, 03, 3));
+        assert_false(ha_may_be_reinstalled(&(HaRecord) { .is_guarded = true }, 07, 3));
+        assert_false(ha_may_be_reinstalled(&(HaRecord) { .is_released = true }, 07, 3));
+        assert_true(ha_may_be_reinstalled(&(HaRecord) { .owner = HA_NONE }, 07, 3));
+        assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = HA_NONE }, 03, 3));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -145,6 +156,7 @@ int main(void)
                 cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
                 cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
                 cmocka_unit_test(a_copy_writes_to_a_shared_volume_of_the_guest),
+                cmocka_unit_test(a_namesake_replaces_only_a_guest_that_is_known_to_be_gone),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
