@@ -62,6 +62,8 @@ void ha_agent_end(Core *c)
 static int on_definition(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;
+        if (!ha_is_used(core)) /* the record of a lost node's guest may be left */
+                duty_want(core, &ha_use_duty, 0);
         duty_want(core, &ha_agent_duty, 0);
         return 0;
 }

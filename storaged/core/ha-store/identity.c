@@ -20,14 +20,14 @@ static HaUuid find_uuid(const char *xml)
 }
 
 /* The caller frees it. NULL: there is no such domain. */
-static char *read_local(const Core *c, const char *name)
+static char *read_local(const Paths *p, const char *name)
 {
         static const char *const tops[] = { "etc", "run" };
 
         for (size_t i = 0; i < ELEMENTSOF(tops); i++) {
                 AUTO(freep) char *path = NULL, *xml = NULL;
 
-                if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, tops[i], name) >= 0 &&
+                if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", p->root, tops[i], name) >= 0 &&
                     fs_read_file(path, RECORD_SIZE_MAX, &xml, NULL) >= 0)
                         return TAKE(xml);
         }
@@ -36,9 +36,21 @@ static char *read_local(const Core *c, const char *name)
 
 HaUuid ha_uuid_read_local(const Core *c, const char *name)
 {
-        AUTO(freep) char *xml = read_local(c, name);
+        AUTO(freep) char *xml = read_local(&c->paths, name);
 
         return find_uuid(xml);
+}
+
+bool ha_is_defined_here(const Paths *p, const char *record)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *published = NULL, *local = NULL;
+        char name[256];
+
+        if (record_load_text(p, RECORD_HA_DEFINITION, record, &published, &ignored) >= 0 && published &&
+            sscanf(strstr(published, "<name>") ?: "", "<name>%255[^</]", name) == 1)
+                local = read_local(p, name);
+        return local != NULL;
 }
 
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err)
@@ -148,7 +160,7 @@ int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct stor
 
 int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err)
 {
-        AUTO(freep) char *local = read_local(job_get_core(j), name), *published = NULL;
+        AUTO(freep) char *local = read_local(&job_get_core(j)->paths, name), *published = NULL;
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         HaUuid ours = find_uuid(local), theirs;
         int r;

@@ -17,7 +17,9 @@ enum ha_identity {
 
 /* That of the domain with this name that is defined or runs here. */
 HaUuid ha_uuid_read_local(const Core *c, const char *name);
-/* That in the cluster's definition of the resource. */
+/* Whether this node has a domain with the name in that record's definition. Blocks. */
+bool ha_is_defined_here(const Paths *p, const char *record);
+/* The UUID in the cluster's definition of the resource. */
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err);
 /* Appends the volumes that the resource's domain has on shared storages. */
 int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err);

@@ -168,6 +168,7 @@ static int add_orphan(const Paths *p, const Loading *l, const char *name, struct
         if (load_record(p, s, name, &o.record, &why) < 0 && why.code != -EBADMSG)
                 return error_set(err, why.code, "%s", why.text);
         f.is_owner_lost = o.record.owner != HA_NONE && strlist_has(l->offline, s->names.items[o.record.owner]);
+        f.is_defined_here = f.is_owner_lost && !o.record.is_released && ha_is_defined_here(p, name);
         o.fate = ha_judge_orphan(&o.record, &f);
         if (o.fate != HA_ORPHAN_KEEP &&
             (VEC_PUSH(&s->orphans, o) < 0 || str_set(&s->orphans.items[s->orphans.n - 1].name, name) < 0))
@@ -468,8 +469,8 @@ static int load_resources(Core *c, void *data, struct storaged_error *err)
         return load_text(&c->paths, data, HA_FILE_RESOURCES, err);
 }
 
-/* Without resources there is no manager to do this. If one comes back, its old record would name a wrong owner. */
-static int settle_last_orphans(Job *j, struct storaged_error *err)
+/* Without resources there is no manager to do this, and a manager does not see what is defined on this node. */
+static int settle_orphans(Job *j, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore seen = { 0 }, s = { 0 };
         int r = job_ha_store_load(j, &seen, err);
@@ -492,7 +493,7 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
                 c->is_ha_used = !c->is_ha_used;
                 duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
         }
-        return !c->is_ha_used && (s.texts[HA_FILE_RESOURCES] || c->ha_agent) ? settle_last_orphans(j, err) : 0;
+        return c->ha_agent || (!c->is_ha_used && s.texts[HA_FILE_RESOURCES]) ? settle_orphans(j, err) : 0;
 }
 
 const Duty ha_use_duty = {

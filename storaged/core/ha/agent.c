@@ -111,6 +111,9 @@ enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
                 return HA_ORPHAN_FORGET;
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_ORPHAN_KEEP;
+        /* It is being recovered by hand. The old record would have it killed once its section is back. */
+        if (f->is_defined_here && !f->has_mistakes)
+                return HA_ORPHAN_RELEASE;
         /* A lost node's guard still knows the guest, so the failover can continue once the file is corrected. */
-        return f->has_mistakes && f->is_owner_lost && r->target == HA_NONE ? HA_ORPHAN_KEEP : HA_ORPHAN_RELEASE;
+        return f->is_owner_lost && r->target == HA_NONE ? HA_ORPHAN_KEEP : HA_ORPHAN_RELEASE;
 }

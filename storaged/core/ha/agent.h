@@ -79,6 +79,7 @@ typedef struct HaOrphanFacts {
         bool is_domain;    /* so the cluster may have the only copy of its definition */
         bool has_mistakes; /* the file has lines that are not understood */
         bool is_owner_lost;
+        bool is_defined_here; /* this node has a domain of its name, although the owner is lost */
 } HaOrphanFacts;
 
 enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f);

@@ -105,7 +105,9 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
         r.state = HA_STATE_FENCE;
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { 0 }), HA_ORPHAN_FORGET);
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .has_mistakes = true }), HA_ORPHAN_RELEASE);
-        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { true, .is_owner_lost = true }), HA_ORPHAN_RELEASE);
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { true, .is_owner_lost = true }), HA_ORPHAN_KEEP);
+        assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { true, .is_owner_lost = true, .is_defined_here = true }),
+                         HA_ORPHAN_RELEASE);
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_KEEP);
         r.target = 1; /* it may run there, and that guard forgets it */
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_RELEASE);
