@@ -239,6 +239,12 @@ static void note_clear(LockDir *d)
         note_open(d);
 }
 
+/* EACCES is how pmxcfs reports that there is no quorum. */
+static int translate_error(int r)
+{
+        return r == -EACCES || r == -EPERM ? -EROFS : r;
+}
+
 static int make_and_note(LockDir *d, const char *path)
 {
         int r = mkdir(path, 0700) < 0 ? -errno : 0;
@@ -248,8 +254,8 @@ static int make_and_note(LockDir *d, const char *path)
                 if (r >= 0)
                         r = mkdir(path, 0700) < 0 ? -errno : 0;
         }
-        if (r < 0) /* EACCES is how pmxcfs reports that there is no quorum */
-                return r == -EACCES || r == -EPERM ? -EROFS : r;
+        if (r < 0)
+                return translate_error(r);
         r = note_write(d, path);
         if (r < 0)
                 (void) rmdir(path); /* made a moment ago, so it is ours */
@@ -300,7 +306,9 @@ int lock_dir_take(LockDir *d)
         d->alive_usec = clock_usec(CLOCK_BOOTTIME);
         d->is_removed = false;
         if (d->is_shared && d->note_fd < 0)
-                (void) recover_one(d->path, d->note); /* the last chance, as its note is about to be emptied */
+                r = recover_one(d->path, d->note); /* the last chance, as its note is about to be emptied */
+        if (r < 0 && r != -ENOTEMPTY)
+                return translate_error(r);
         note_open(d);
         r = try_take(d);
         if (r == -EEXIST) {
@@ -368,6 +376,17 @@ void lock_dir_forget(LockDir *d)
         d->is_held = false;
 }
 
+/* Only the mount on which it was taken can show that. After a restart of the file system, it may still be there. */
+static bool is_known_lost(const LockDir *d)
+{
+        FileId now;
+        int r = fileid_look(d->path, &now);
+
+        if (r == -ENOENT)
+                r = fileid_look(d->parent, &now);
+        return r >= 0 && now.dev == d->id.dev && !fileid_equal(&now, &d->id);
+}
+
 int lock_dir_drop(LockDir *d)
 {
         AUTO(closep) int guard = -EBADF;
@@ -381,8 +400,9 @@ int lock_dir_drop(LockDir *d)
                 r = d->is_removed ? 0 : -errno;
         }
         lock_dir_forget(d);
-        if (r >= 0)
-                (void) unlink(d->note); /* if it stays, it refers to a directory that is gone */
+        /* recover_one() judges a note that stays. That of a lost lock must go: on pmxcfs it may fit the next one. */
+        if (d->is_removed || r == -ENOENT || (d->is_shared ? is_known_lost(d) : r >= 0))
+                (void) unlink(d->note);
         return r;
 }
 

@@ -666,6 +666,37 @@ static void on_pmxcfs_only_a_lock_within_its_life_is_given_back(void **state)
         }
 }
 
+static void a_lock_is_given_back_after_a_restart_of_the_file_system(void **state)
+{
+        enum { REMOUNTED, UNMOUNTED, TAKEN_OVER, REMOVED };
+        Fixture *f = *state;
+        char away[128];
+
+        looks_like_fuse = true;
+        (void) snprintf(away, sizeof(away), "%s/away", f->root);
+        for (int what = REMOUNTED; what <= REMOVED; what++) {
+                LockDir d = LOCK_DIR_INIT;
+
+                assert_int_equal(lock_dir_init(&d, f->cluster, f->state_a, "storage-x"), 0);
+                assert_int_equal(lock_dir_take(&d), 0);
+                if (what == UNMOUNTED)
+                        assert_int_equal(rename(f->cluster, away), 0);
+                else if (what == REMOVED)
+                        assert_int_equal(rmdir(f->dir), 0);
+                else
+                        d.id.dev++;
+                assert_int_equal(lock_dir_drop(&d), 0);
+                assert_int_equal(exists(d.note), what != REMOVED);
+                if (what == UNMOUNTED)
+                        assert_int_equal(rename(away, f->cluster), 0);
+                if (what == TAKEN_OVER)
+                        age_dir(d.note, LOCK_LIFE_SEC);
+                lock_dir_deinit(&d);
+                assert_int_equal(lock_dir_recover(f->cluster, f->state_a, &(StrList) { 0 }), what < TAKEN_OVER);
+                assert_int_equal(rmdir(f->dir) == 0, what == TAKEN_OVER);
+        }
+}
+
 static void on_pmxcfs_a_renewal_is_noted(void **state)
 {
         Fixture *f = *state;
@@ -924,6 +955,7 @@ int main(void)
                 TEST(killed_daemons_lock_is_given_back_after_a_reboot),
                 TEST(killed_daemons_lock_that_somebody_took_is_left),
                 TEST(on_pmxcfs_only_a_lock_within_its_life_is_given_back),
+                TEST(a_lock_is_given_back_after_a_restart_of_the_file_system),
                 TEST(on_pmxcfs_a_renewal_is_noted),
                 TEST(a_note_is_never_older_than_its_lock),
                 TEST(on_pmxcfs_a_late_release_removes_nothing),
