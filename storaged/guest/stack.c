@@ -291,6 +291,16 @@ static int op_flush(Stack *s)
         return flush_node(s, json_get_string(s->args, "node") ?: "");
 }
 
+static int op_flush_all(Stack *s)
+{
+        int r = execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
+
+        JSON_EACH (node, s->nodes)
+                if (r >= 0 && str_eq(json_get_string(node, "drv"), "qcow2") && !json_get_bool(node, "ro", false))
+                        r = flush_node(s, json_get_string(node, "node-name") ?: "");
+        return r;
+}
+
 /* An earlier attempt may have filled the base, so that is flushed first (decision 0076). */
 static int op_commit(Stack *s)
 {
@@ -479,7 +489,7 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 { "speed", op_speed },     { "pivot", op_pivot },
                 { "tidy", op_tidy },       { "state", NULL, "query-status" },
                 { "pause", NULL, "stop" }, { "resume", NULL, "cont" },
-                { "flush", op_flush },
+                { "flush", op_flush },     { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

@@ -18,6 +18,7 @@
  *   state     → {"status": running, paused, or another word}
  *   pause, resume
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest
+ *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed
  */
 #include "guest/qmp.h"
 

@@ -40,6 +40,7 @@ typedef struct Paused {
 /* One look at all guests. */
 typedef struct Round {
         enum resume_mode mode;
+        bool only_flushes; /* automatic resuming is off */
         ResumePolicy policy;
         const StrList *grown; /* see job_resume_grown(); or NULL */
         Inventory guests;
@@ -184,8 +185,6 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
 {
         bool has_cause = false;
 
-        if (policy_skips(&round->policy, g))
-                return error_set(err, -EPERM, "the policy skips it");
         GUEST_EACH_NEED (disk, g) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
@@ -239,11 +238,28 @@ static int resume(Job *j, const Guest *g, struct storaged_error *err)
         return r < 0 ? r : job_qmp(j, &hold, g, "cont", NULL, NULL, err);
 }
 
+/* Whoever resumes it in our place won't flush first (decision 0076). After a failure, the next look tries again. */
+static void flush(Job *j, const Guest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        enum guest_agent agent = g->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU;
+
+        if (job_agent(j, agent, "stack-flush-all", g, NULL, NULL, &err) < 0)
+                log_warning("guest %s: %s", g->id, err.text);
+}
+
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
 {
-        if (check_guest(j, round, g, why) < 0 || job_ha_gate_resume(j, g, why) < 0)
+        bool may_write = check_guest(j, round, g, why) >= 0 && job_ha_gate_resume(j, g, why) >= 0;
+        bool is_skipped = policy_skips(&round->policy, g);
+
+        if (may_write && round->mode == RESUME_NOW && (is_skipped || round->only_flushes))
+                flush(j, g);
+        if (is_skipped)
+                (void) error_set(why, -EPERM, "the policy skips it");
+        if (is_skipped || !may_write)
                 return OUTCOME_WAITING;
-        if (round->mode == RESUME_DRY_RUN)
+        if (round->mode == RESUME_DRY_RUN || round->only_flushes)
                 return OUTCOME_READY;
         if (resume(j, g, why) < 0)
                 return OUTCOME_WAITING;
@@ -354,8 +370,7 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
         if (!guest_process_any_qemu(c->paths.root))
                 return pauses_keep(c, &round->guests) < 0 ? error_oom(err) : 0;
         r = job_read_policy(j, &round->policy, err);
-        if (!round->policy.is_auto)
-                round->mode = RESUME_DRY_RUN;
+        round->only_flushes = !round->policy.is_auto;
         if (r >= 0)
                 r = handle_all(j, round, err);
         return r < 0 ? r : 1;

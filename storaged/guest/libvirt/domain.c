@@ -135,23 +135,49 @@ static int add_errors(virDomain *domain, json_object *disks)
         return r;
 }
 
-/* QEMU's `stop` flushes all images, but libvirt does not send it to a guest that is already paused. */
-static int flush(virDomain *domain, struct storaged_error *err)
+/* libvirt has no call that flushes a paused guest. `ret` may be NULL. The human monitor reports errors as output. */
+static int run_for_flush(virDomain *domain, const char *command, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         AUTO_JSON *answer = NULL;
 
-        if (virDomainQemuMonitorCommand(domain, "{\"execute\":\"stop\"}", &text, 0) < 0)
+        if (virDomainQemuMonitorCommand(domain, command, &text, 0) < 0)
                 return domain_fail("flush its disks", err);
-        if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return"))
+        if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
+            json_object_get_string_len(json_get(answer, "return")) > 0)
                 return error_set(err, -EIO, "QEMU refused to flush its disks: %s", text);
+        if (ret)
+                *ret = json_object_get(json_get(answer, "return"));
         return 0;
 }
 
+int domain_flush(virDomain *domain, struct storaged_error *err)
+{
+        AUTO_JSON *nodes = NULL;
+        int r = run_for_flush(domain, "{\"execute\":\"query-named-block-nodes\",\"arguments\":{\"flat\":true}}", &nodes,
+                              err);
+
+        JSON_EACH (node, nodes) {
+                char command[256];
+
+                if (r < 0 || !str_eq(json_get_string(node, "drv"), "qcow2") || json_get_bool(node, "ro", false))
+                        continue;
+                (void) snprintf(command, sizeof(command),
+                                "{\"execute\":\"human-monitor-command\","
+                                "\"arguments\":{\"command-line\":\"qemu-io %s flush\"}}",
+                                json_get_string(node, "node-name") ?: "");
+                r = run_for_flush(domain, command, NULL, err);
+        }
+        return r;
+}
+
+/* QEMU's `stop` flushes all images, but libvirt does not send it to a guest that is already paused. */
 int domain_resume(virDomain *domain, struct storaged_error *err)
 {
         virDomainDiskError first = { 0 };
-        int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0 ? 0 : flush(domain, err);
+        int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0
+                        ? 0
+                        : run_for_flush(domain, "{\"execute\":\"stop\"}", NULL, err);
 
         free(first.disk);
         if (r < 0)

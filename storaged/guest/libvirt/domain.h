@@ -10,6 +10,8 @@ int domain_fail(const char *action, struct storaged_error *err);
 /* The caller frees *ret. */
 int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
 int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
+/* Flushes its qcow2 images, whether it runs or not. */
+int domain_flush(virDomain *domain, struct storaged_error *err);
 /* If a disk has failed, it flushes first, or QEMU could lose later writes (decision 0076). */
 int domain_resume(virDomain *domain, struct storaged_error *err);
 /* In QEMU's words. */

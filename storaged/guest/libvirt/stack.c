@@ -466,6 +466,11 @@ static int op_resume(Stack *s)
         return domain_resume(s->domain, s->err);
 }
 
+static int op_flush_all(Stack *s)
+{
+        return domain_flush(s->domain, s->err);
+}
+
 int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
                         struct storaged_error *err)
 {
@@ -473,9 +478,10 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 const char *name;
                 int (*run)(Stack *s);
         } ops[] = {
-                { "check", op_check },   { "show", op_show },   { "pin", op_pin },     { "push", op_push },
-                { "commit", op_commit }, { "job", op_job },     { "speed", op_speed }, { "pivot", op_pivot },
-                { "tidy", op_tidy },     { "state", op_state }, { "pause", op_pause }, { "resume", op_resume },
+                { "check", op_check },         { "show", op_show },   { "pin", op_pin },     { "push", op_push },
+                { "commit", op_commit },       { "job", op_job },     { "speed", op_speed }, { "pivot", op_pivot },
+                { "tidy", op_tidy },           { "state", op_state }, { "pause", op_pause }, { "resume", op_resume },
+                { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];

@@ -82,6 +82,20 @@ class Growth(ThinCase):
         full.finish()
         self.assertEqual(paused.state(), "paused")
 
+    def test_a_skipped_guest_is_flushed_after_the_growth(self):
+        self.restart(1, NO_GROWTH)
+        guest = self.filler(131, 96, burst=8)
+        self.run_on(1, f"pvesm guest policy set --skip {guest.name}")
+        self.addCleanup(self.run_on, 1, "pvesm guest policy set --skip ''")
+        guest.start(1)
+        guest.wait_state("io-error")
+        guest.qmp("trace-event-set-state", name="qcow2_cache_flush", enable=True)
+        self.restart(1)
+        wait_until(lambda: "qcow2_cache_flush" in self.run_on(1, f"cat /run/{guest.name}.log"), "the flush", 60, 0.5)
+        self.assertEqual(guest.state(), "io-error")
+        self.run_on(1, "pvesm guest policy set --skip ''")
+        guest.finish()
+
     def test_a_guest_that_would_see_errors_is_refused(self):
         guest = self.filler(112, 28, options=",werror=report")
         guest.start(1)

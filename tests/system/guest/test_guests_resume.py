@@ -58,18 +58,38 @@ class Resume(DaemonTest):
         guests["web"].qmp("stop")
         self.assertEqual(damage(guests["web"].path), [])
 
-    def test_no_write_is_lost_after_a_full_storage(self):
+    def loses_no_write(self, name, resume):
         fill = small_storage(self, self.d, "one")
         paths = [self.d.path(self.d.alloc("one")), StaleTable.prepare(self.d.path(self.d.alloc("one", format="qcow2")))]
-        guest = QemuGuest(self, self.d, "web", paths, more=["-S"])
+        guest = QemuGuest(self, self.d, name, paths, more=["-S"])
         filler = fill()
         table = StaleTable(guest.qmp, "drive-virtio1", paths[1])
         guest.qmp("cont")
         guest.wait_state("io-error")
+        size = os.stat(paths[1]).st_blocks
         os.unlink(filler)
-        self.report()
+        resume(guest, lambda: os.stat(paths[1]).st_blocks > size)
         counts(paths[0])
         table.check()
+
+    def resume_by_hand(self, guest, is_flushed):
+        self.d.stop()
+        self.start_daemon().settled("one", "active")  # a new daemon looks at once
+        wait_until(is_flushed, "the flush", 60)
+        self.assertEqual(guest.state(), "io-error")
+        guest.qmp("cont")
+
+    def test_no_write_is_lost_after_a_full_storage(self):
+        self.loses_no_write("web", lambda *_: self.report())
+
+    def test_no_write_is_lost_by_a_skipped_guest(self):
+        self.d.pvesm("guest", "policy", "--skip", "web")
+        self.loses_no_write("web", self.resume_by_hand)
+
+    def test_no_write_is_lost_without_auto(self):
+        self.d.pvesm("guest", "policy", "--auto", "0")
+        write_conf(self.d, 300, "name: db\n")
+        self.loses_no_write("300", self.resume_by_hand)
 
     def outage(self):
         """The storage loses its mount, and the kernel fails the guest's writes. Returns the guest and what ends the outage."""

@@ -263,7 +263,7 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.domain_runs_on(volid)
         self.power_off(volid)
 
-    def test_no_write_is_lost_after_a_full_storage(self):
+    def fill_and_make_room(self):
         fill = small_storage(self, self.d, "small", "64m")
         self.libvirtd.kill()  # it has to see the new mount
         self.libvirtd.start()
@@ -278,6 +278,18 @@ class Libvirt(WithLibvirt, DaemonTest):
         wait_until(lambda: self.d.post("/nodes/n1/guests/resume"), "it pauses", PATIENCE, 0.2)
         os.unlink(filler)
         self.d.pvesm("guest", "resume")
+        return table
+
+    def test_no_write_is_lost_after_a_full_storage(self):
+        table = self.fill_and_make_room()
+        self.guest.writes()
+        table.check()
+
+    def test_no_write_is_lost_by_a_skipped_guest(self):
+        self.d.pvesm("guest", "policy", "--skip", "web")
+        table = self.fill_and_make_room()
+        self.assertIn("io-error", self.guest.qmp("query-status"))
+        self.virsh("resume", "web")
         self.guest.writes()
         table.check()
 
