@@ -4,7 +4,9 @@
 
 #include <glob.h>
 #include <sys/inotify.h>
+#include <sys/stat.h>
 
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/guest/ha-volumes.h"
 #include "core/job/record.h"
@@ -12,13 +14,39 @@
 #define DIRECTORY "/etc/libvirt/qemu"
 #define DELAY_USEC USEC_PER_SEC /* a script may define many guests */
 
-bool definitions_exist(const Core *c)
+/* A daemon in another place shows by what it has created since the boot. */
+static bool has_daemon(const Core *c)
+{
+        static const char *const signs[] = {
+                "/usr/sbin/libvirtd",        "/usr/sbin/virtqemud",       "/usr/local/sbin/libvirtd",
+                "/usr/local/sbin/virtqemud", "/run/libvirt/libvirt-sock", "/run/libvirt/virtqemud-sock",
+                "/run/libvirt/qemu",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(signs); i++)
+                if (inventory_has_file(c, signs[i]))
+                        return true;
+        return false;
+}
+
+bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 {
         AUTO(freep) char *pattern = NULL;
         AUTO(globfree) glob_t found = { 0 };
+        struct stat st;
 
-        return str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
-               glob(pattern, GLOB_NOSORT, NULL, &found) != GLOB_NOMATCH;
+        if (!has_daemon(c))
+                return false;
+        (void) snprintf(ret_path, DEFINITION_PATH_SIZE, DIRECTORY);
+        if (str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
+            glob(pattern, GLOB_NOSORT, NULL, &found) == GLOB_NOSPACE)
+                return true;
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                if (stat(found.gl_pathv[i], &st) < 0 || st.st_size > 0) {
+                        (void) snprintf(ret_path, DEFINITION_PATH_SIZE, "%s", found.gl_pathv[i]);
+                        return true;
+                }
+        return false;
 }
 
 /* --- this node's record */
@@ -84,13 +112,14 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
         AUTO(inventory_deinit) Inventory v = { 0 };
         Core *c = job_get_core(j);
+        char file[DEFINITION_PATH_SIZE];
         int r;
 
         (void) data;
         if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
                 return 0;
         r = watch(c, err) ?: job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
-        if (r >= 0 && definitions_exist(c))
+        if (r >= 0 && definitions_find(c, file))
                 r = job_inventory_here(j, &query, &v, err);
         INVENTORY_EACH (g, &v)
                 if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)

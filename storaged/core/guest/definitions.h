@@ -4,10 +4,15 @@
 #include "core/guest/inventory.h"
 #include "core/job/duty.h"
 
+#define DEFINITION_PATH_SIZE 320
+
 extern const Duty definitions_duty;
 
-/* Whether libvirt has a definition on this node; also true if that can't be found out. */
-bool definitions_exist(const Core *c);
+/*
+ * Whether libvirt has a definition on this node, and where; also true if that can't be found out. Empty files don't
+ * count, nor those that a removed libvirt has left.
+ */
+bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE]);
 /* Appends the guests that the `silent` nodes have published, except those of HA: ha-volumes.h follows them to their
  * next node. */
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);

@@ -104,12 +104,13 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         const Core *c = job_get_core(j);
         AUTO(inventory_deinit) Inventory domains = { 0 };
         AUTO_JSON *args = NULL, *answer = NULL;
+        char file[DEFINITION_PATH_SIZE] = "";
         bool is_needed;
         int r = 0;
 
         if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
                 return 0;
-        is_needed = definitions_exist(c);
+        is_needed = definitions_find(c, file);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                 r = (args = make_args(l)) ? job_agent(j, AGENT_LIBVIRT, "list", NULL, args, &answer, err) : -ENOMEM;
@@ -118,9 +119,10 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
         if (r == -ENOPKG)
-                return error_set(err, r,
-                                 "node %s has guests of libvirt, but storaged-libvirt is not installed: install it",
-                                 c->node);
+                return error_set(
+                        err, r,
+                        "node %s has guests of libvirt, such as %s, but storaged-libvirt is not installed: install it",
+                        c->node, file);
         if (r >= 0)
                 r = inventory_add_json(&domains, answer);
         INVENTORY_EACH (domain, &domains)

@@ -3,6 +3,7 @@
 #include "guest/libvirt/stored.h"
 
 #include <libxml/parser.h>
+#include <sys/stat.h>
 
 #include "base/fs.h"
 #include "guest/libvirt/domain.h"
@@ -60,11 +61,14 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
                 AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
                 AUTO(freep) char *path = NULL;
                 const char *name;
+                struct stat st;
 
                 if (files.items[i][0] == '.' || !str_ends_with(files.items[i], ".xml"))
                         continue;
                 if (str_printf(&path, "%s/%s", dir, files.items[i]) < 0)
                         return -ENOMEM;
+                if (stat(path, &st) == 0 && st.st_size == 0)
+                        continue;
                 doc = read_file(path);
                 name = get_text(xmlDocGetRootElement(doc), "name");
                 r = name ? add(rd, doc, name, rows)

@@ -328,6 +328,12 @@ class OneNode(Refusals, DaemonTest):
         def domain(source):
             return f"<domain><name>db</name><devices><disk><driver type='qcow2'/><source {source}/><target dev='vda'/></disk></devices></domain>"
 
+        store("etc/libvirt/qemu/db", "<domain>")
+        self.d.pvesm("free", self.d.alloc("st", 105))  # libvirt is not installed
+        os.makedirs(self.root + "/usr/sbin", exist_ok=True)
+        pathlib.Path(self.root, "usr/sbin/libvirtd").touch()
+        store("etc/libvirt/qemu/empty", "")
+        store("var/lib/libvirt/qemu/snapshot/db/empty", "")
         top, past, spare, last = (self.d.alloc("st", vmid, format="qcow2") for vmid in range(101, 105))
         self.d.pvesm("snapshot", self.volid, "before")
         disk = pathlib.Path(self.d.path(top))

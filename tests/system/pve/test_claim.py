@@ -112,8 +112,9 @@ class Files(Claims):
     def test_a_release_does_not_ask_libvirt(self):
         self.activate(self.n1)
         os.makedirs(self.n1.d.root + "/etc/libvirt/qemu")
-        with open(self.n1.d.root + "/etc/libvirt/qemu/web.xml", "w", encoding="ascii"):
-            pass  # a domain, and no libvirt that would answer
+        os.makedirs(self.n1.d.root + "/run/libvirt/qemu")
+        with open(self.n1.d.root + "/etc/libvirt/qemu/web.xml", "w", encoding="ascii") as f:
+            f.write("<domain>")  # a domain, and no libvirt that would answer
         self.activate(self.n2)
         self.ends_with(self.n2)
 
