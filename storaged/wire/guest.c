@@ -218,9 +218,10 @@ bool need_is_on_snapshot_of(const Need *n, const char *volid)
 
 bool need_is_snapshot_as_drive(const Need *n)
 {
-        const char *name = volid_get_file_name(n->volid ?: "");
+        const char *name = volid_get_file_name(n->volid ?: ""), *rest = str_skip(name, "snap-") ?: "";
 
-        return n->is_drive && (str_skip(name, "snap-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
+        /* People give their own overlays names such as snap-1.qcow2. */
+        return n->is_drive && (strstr(rest, "-vm-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
 }
 
 bool need_is_current(const Need *n)

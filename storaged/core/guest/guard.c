@@ -141,7 +141,8 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
 
         if (g->owner == GUEST_NONE)
                 return judge_other(g, n, volid, intent, err);
-        if (need_is_snapshot_as_drive(n) && intent != GUARD_RELEASE)
+        if ((need_is_snapshot_as_drive(n) || (n->is_drive && need_is_on_snapshot_of(n, volid))) &&
+            intent != GUARD_RELEASE)
                 return judge_snapshot_as_drive(g, n, volid, intent, err);
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);

@@ -377,6 +377,20 @@ class OneNode(Refusals, DaemonTest):
         self.d.pvesm("rollback", volid, "before")
         run("qemu-io", "-c", "read -P 5 0 4k", self.d.path(volid))
 
+    def test_an_overlay_is_not_taken_for_a_snapshot(self):
+        for name in "snap-1.qcow2", "snap-before-upgrade.qcow2":
+            overlay = pathlib.Path(self.path).with_name(name)
+            run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, overlay)
+            self.conf(f"scsi0: {overlay}\n")
+            self.assertNotIn("GUEST_DISK_SNAPSHOT", [row[0] for row in self.findings()])
+
+    def test_a_snapshot_as_a_disk_keeps_a_volume_of_any_name(self):
+        self.d.add_dir("chain", snapshot_as_volume_chain=1)
+        self.d.pvesm("alloc", "chain", "101", "data.qcow2", "4M")
+        self.d.pvesm("snapshot", "chain:101/data.qcow2", "before")
+        self.conf("scsi0: chain:101/snap-before-data.qcow2\n")
+        self.all_refused(self.d, [("free", "chain:101/data.qcow2")], "its disk is the snapshot")
+
     def test_doctor_reports_a_missing_volume(self):
         self.conf(f"scsi0: {self.volid}\nunused0: gone:vm-100-disk-0\n")
         self.d.pvesm("status")
