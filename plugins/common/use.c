@@ -31,12 +31,11 @@ static void add_once(json_object *list, const char *text)
         json_push(list, json_object_new_string(text));
 }
 
-/* "part1-mpath-3600…" */
-static bool is_partition_map(const char *uuid)
+const char *use_parse_partition_map(const char *uuid)
 {
         size_t n = strncmp(uuid, "part", 4) == 0 ? strspn(uuid + 4, "0123456789") : 0;
 
-        return n > 0 && strncmp(uuid + 4 + n, "-mpath-", 7) == 0;
+        return n > 0 && strncmp(uuid + 4 + n, "-mpath-", 7) == 0 ? uuid + 4 + n + 7 : NULL;
 }
 
 static int on_holder(void *userdata, int dir, const char *name, uint64_t inode)
@@ -50,7 +49,7 @@ static int on_holder(void *userdata, int dir, const char *name, uint64_t inode)
         (void) sysfs_text(l->use->sys, path, text, sizeof(text));
         if (strncmp(text, "mpath-", 6) == 0)
                 return 0; /* a path's own map */
-        if (is_partition_map(text)) {
+        if (use_parse_partition_map(text)) {
                 l->use->n_open--; /* it holds the LUN open itself */
                 (void) snprintf(path, sizeof(path), "block/%.31s", name);
                 add_device(l->use, path, NULL);

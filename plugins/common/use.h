@@ -11,5 +11,7 @@ typedef struct Use {
         int64_t n_open;        /* open count without its partitions; only for device-mapper devices */
 } Use;
 
+/* The WWID in the UUID of a partition's map, "part1-mpath-3600…"; NULL for any other. */
+const char *use_parse_partition_map(const char *uuid);
 /* Adds the users of the device `name` ("dm-0", "sda") and of its partitions. */
 void use_add(Use *u, const char *name);

@@ -23,6 +23,7 @@
 #include "multipath/cfg.h"
 #include "multipath/conf.h"
 #include "multipath/daemon.h"
+#include "multipath/partitions.h"
 
 #define DROP_IN "storaged.conf"
 #define DROP_IN_OVERRIDES "storaged-overrides.conf"
@@ -271,6 +272,18 @@ static int enforce_grouping_policy(Apply *p)
         return r;
 }
 
+static int decide_partitions(Apply *p)
+{
+        AUTO(freep) char *old = NULL;
+        char path[PATH_MAX];
+
+        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx"))
+                return 0;
+        file_path(p->act, "/etc/multipath/conf.d/" DROP_IN, path);
+        (void) text_read(path, FILE_MAX, &old); /* replace_files() reports it */
+        return partitions_decide(p->act, old, &p->cfg);
+}
+
 static int prepare(Apply *p)
 {
         size_t len = 0;
@@ -282,6 +295,9 @@ static int prepare(Apply *p)
         if (r < 0)
                 return r;
         read_hand(p);
+        r = decide_partitions(p);
+        if (r < 0)
+                return r;
         if (!cfg_is_empty(&p->cfg)) {
                 p->retry = get_retry(p, p->retry_buf);
                 cfg_each_default(&p->cfg, compare_default, p);

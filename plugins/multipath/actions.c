@@ -84,6 +84,10 @@ static const struct storaged_property apply_params[] = {
           .type = STORAGED_PROPERTY_STRING,
           .max_length = 1048576,
           .description = "Content of multipath-overrides.conf." },
+        { .name = "storage-luns",
+          .type = STORAGED_PROPERTY_STRING,
+          .max_length = 1048576,
+          .description = "WWIDs of the LUNs that hold storages." },
         { 0 },
 };
 

@@ -51,7 +51,7 @@ static const CfgKey keys[] = {
         { "skip-kpartx", IN_DEFAULTS | IN_WWID, 0, 0, "yes no" },
 };
 
-/* No skip-kpartx: any LUN, listed or not, may have a partition that the node needs. */
+/* No skip-kpartx: it is decided for each allowed LUN (partitions.c). */
 static const struct {
         const char *key, *value;
 } baseline[] = {
@@ -64,6 +64,7 @@ void cfg_deinit(Cfg *c)
 {
         free(c->pairs);
         free(c->wwids);
+        free(c->maps_partitions);
         *c = (Cfg) { 0 };
 }
 
@@ -333,6 +334,8 @@ void cfg_render(const Cfg *c, int (*keep)(void *userdata, const char *key), void
                         }
                 if (retry && !cfg_find(c, c->wwids[i], "no-path-retry"))
                         (void) fprintf(f, "                no_path_retry \"%s\"\n", retry);
+                if (c->maps_partitions && !cfg_find(c, c->wwids[i], "skip-kpartx") && !cfg_find(c, "", "skip-kpartx"))
+                        (void) fprintf(f, "                skip_kpartx \"%s\"\n", c->maps_partitions[i] ? "no" : "yes");
                 (void) fputs("        }\n", f);
         }
         if (c->n_wwids > 0)

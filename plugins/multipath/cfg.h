@@ -25,6 +25,7 @@ typedef struct Cfg {
         size_t n_wwids;
         int has_defaults;
         bool disables_policy_detection; /* set by the caller: adds the default `detect_pgpolicy no` */
+        bool *maps_partitions;          /* set by the caller, for each WWID; NULL: the defaults decide */
 } Cfg;
 
 void cfg_deinit(Cfg *c);

@@ -16,10 +16,12 @@
 #include "base/log.h"
 #include "base/vec.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
+#include "core/storage/group.h"
 #include "wire/json.h"
 
 #define APPLY_TIMEOUT_USEC (90 * USEC_PER_SEC)
@@ -121,11 +123,28 @@ static int read_text(const MultipathConfig *m, int i, char **ret, struct storage
                       : multipath_text_read("multipath-overrides.conf", bytes, len, ret, err);
 }
 
+/* A volume group may be on a partition that this node has not seen yet. NULL: out of memory. */
+static char *list_storage_luns(const Core *c)
+{
+        AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
+
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++) {
+                AUTO(vg_record_deinit) VgRecord record = { 0 };
+
+                if (storage_get_volume_group(c->config->storages[i]))
+                        group_read_record(c, c->config->storages[i], &record);
+                for (size_t k = 0; k < record.n_pvs; k++)
+                        if (record.pvs[k].lun[0] && strlist_adds(&luns, record.pvs[k].lun) < 0)
+                                return NULL;
+        }
+        return strlist_join(&luns, ",");
+}
+
 static void apply(MultipathConfig *m)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) char *config = NULL, *overrides = NULL;
-        struct storaged_pair args[2];
+        AUTO(freep) char *config = NULL, *overrides = NULL, *luns = list_storage_luns(m->core);
+        struct storaged_pair args[3];
         ActionCall call = { .type = "multipath",
                             .action = "config-apply",
                             .args = args,
@@ -147,6 +166,8 @@ static void apply(MultipathConfig *m)
                 if (*texts[i])
                         args[call.n_args++] = (struct storaged_pair) { names[i], *texts[i] };
         }
+        if (luns && luns[0])
+                args[call.n_args++] = (struct storaged_pair) { "storage-luns", luns };
         m->is_applying = true;
         action_run(m->core, &call, on_applied, m);
 }

@@ -296,7 +296,7 @@ class Config(DaemonTest):
             self.write_conf(place, text)
             self.write("multipath.cfg", f"defaults: all\n\nwwid: 3600a\n# {place} {retry}\n")
             self.d.get("/nodes/localhost/multipath")
-            said = f'wwid "3600a"\n {"{16}"}no_path_retry "{retry}"' if retry else 'wwid "3600a"\n {8}}'
+            said = f'wwid "3600a"\n {"{16}"}no_path_retry "{retry}"' if retry else 'wwid "3600a"\n +skip_kpartx "yes"\n {8}}'
             wait_until(lambda s=said: re.search(s, self.conf() or ""), f"no_path_retry {retry} after {place}")
             self.write_conf(place, "")
 
@@ -319,11 +319,38 @@ class Config(DaemonTest):
         self.d = self.start_daemon()
         wait_until(lambda: self.conf() == new, "the new drop-in, without any request")
 
-    def test_partitions_are_skipped_only_on_request(self):
-        self.write("multipath.cfg", "wwid: 3600a\n\tskip-kpartx yes\n")
+    def skipping(self):
+        self.assertTrue(self.state()["applied"])
+        return dict(re.findall(r'(defaults|(?<= wwid ")\w+)[^}]*skip_kpartx "(\w+)"', self.conf()))
+
+    def test_partitions_are_hidden_unless_configured(self):
+        self.write("multipath.cfg", "wwid: 3600a\n\tskip-kpartx no\n")
         self.d.pvesm("lun", "allow", "3600b")
-        self.assertEqual(re.findall(r'(\S+)\s+skip_kpartx', self.conf()), ['"3600a"'])
-        self.assert_start_replaces(self.conf().replace("defaults {\n", 'defaults {\n        skip_kpartx "yes"\n'))
+        self.assertEqual(self.skipping(), {"3600a": "no", "3600b": "yes"})
+        self.assert_start_replaces(re.sub(' +skip_kpartx "yes"\n', "", self.conf()).replace("defaults {\n", 'defaults {\n        skip_kpartx "yes"\n'))
+        self.write("multipath.cfg", "defaults: all\n\tskip-kpartx no\nwwid: 3600b\n")
+        self.assertEqual(self.skipping(), {"defaults": "no"})
+        self.write_conf("multipath.conf", "defaults {\n skip_kpartx no\n}\n")
+        self.write("multipath.cfg", "wwid: 3600b\n")
+        self.assertEqual(self.skipping(), {})
+
+    def test_partitions_stay_if_they_have_devices(self):
+        self.write_conf("../sys/block/dm-7/dm/uuid", "part2-mpath-3600a\n")
+        self.write("multipath.cfg", "wwid: 3600a\nwwid: 3600b\n")
+        self.assertEqual(self.skipping(), {"3600a": "no", "3600b": "yes"})
+        self.d.stop()
+        os.unlink(self.root + "/sys/block/dm-7/dm/uuid")  # a boot, and the LUN is late
+        self.d = self.start_daemon()
+        self.assertEqual(self.skipping(), {"3600a": "no", "3600b": "yes"})
+
+    def test_partitions_stay_for_a_storage_on_a_new_node(self):
+        uuid = "aaaaaa-bbbb-cccc-dddd-eeee-ffff-gggggg"
+        self.d.stop()
+        self.write("storage.cfg", "lvm: old\n\tvgname old\n\tshared 1\n\tdisable 1\n")
+        self.write_conf("pve/priv/storaged/vgs/old.json", json.dumps({"version": 1, "vg": "old", "uuid": uuid, "pvs": [{"uuid": uuid, "lun": FIRST}]}))
+        self.write("multipath.cfg", f"wwid: {FIRST}\nwwid: 3600b\n")
+        self.d = self.start_daemon()
+        self.assertEqual(self.skipping(), {FIRST: "no", "3600b": "yes"})
 
     def test_packaged_defaults_are_not_manual_settings(self):
         self.write_conf("multipath.conf", "# brought by the package\ndefaults {\n    user_friendly_names yes\n}\n")
