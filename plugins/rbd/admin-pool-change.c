@@ -480,7 +480,13 @@ static int check_namespaces(Search *s, STORAGED_ERR)
         return r;
 }
 
-/* Searches all pools: a data pool lists no object of an image that is still empty, or has data only in snapshots. */
+static bool may_have_images(json_object *pool)
+{
+        return pool_applications(pool, NULL) == 0 || json_get(json_get(pool, "application_metadata"), "rbd");
+}
+
+/* Searches other pools, too: a data pool lists no object of an image that is still empty, or has data only in
+ * snapshots. */
 static int check_pools(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR)
 {
         Search s = { a, json_get_string(pool, "pool_name"), json_get_int(pool, "pool", 0) };
@@ -492,7 +498,7 @@ static int check_pools(Admin *a, const PoolMap *m, json_object *pool, STORAGED_E
                 json_object *row = json_object_array_get_idx(pools, i);
 
                 s.pool = json_get_string(row, "pool_name");
-                if (!pool_is_erasure(row))
+                if (!pool_is_erasure(row) && (row == pool || may_have_images(row)))
                         r = check_namespaces(&s, err);
         }
         return r;

@@ -422,6 +422,14 @@ class Pools(Admin):
         self.python("rbd.RBD().create(io(sys.argv[1]), 'db', 4 << 20, data_pool='bulk')", self.fresh_pool("heads"))
         self.refused(self.ceph("pool", "add", "bulk", check=False), "now contains data")
 
+    def test_destroy_does_not_read_the_pools_of_other_applications(self):
+        ceph.make_pools(self.lab, ["spare"])
+        self.bare_pool("theirs")
+        self.python("ctx = io('theirs')\nfor n in range(90): rbd.RBD().namespace_create(ctx, f'{n:0200}')")  # too many to list
+        self.refused(self.ceph("pool", "remove", "spare", check=False), "pool 'theirs'")
+        self.mon("osd pool application enable", pool="theirs", app="rgw")
+        self.ceph("pool", "remove", "spare")
+
     def test_destroy_refuses_what_others_use(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
