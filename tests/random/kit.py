@@ -5,6 +5,7 @@ import os
 from harness import REPO, run
 from model import LANES, SLOTS
 
+SPACING = 6  # sectors from slot to slot. That makes a disk larger than the 16 MiB that a copy reads at once, whatever its limit.
 HERE = os.path.dirname(os.path.abspath(__file__))
 
 
@@ -17,7 +18,7 @@ def make_firmware(folder, spacing):
 
 
 def make(folder):
-    make_firmware(folder, 1)
+    make_firmware(folder, SPACING)
     for source in ("random/no-locks", "lib/watchdog", "lib/clock"):
         run("gcc", "-O1", "-shared", "-fPIC", *["-D_GNU_SOURCE"] * source.startswith("random"), "-o", f"{folder}/{os.path.basename(source)}.so",
             f"{REPO}/tests/{source}.c")

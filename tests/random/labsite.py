@@ -35,6 +35,7 @@ class LabSite:
         os.environ["STORAGED_BUILD"] = build
         self.top, self.build, self.lab = top, build, Lab(f"ra{os.getpid()}")
         self.host_scratch, self.resets, self.power = self.lab.share, [], threading.RLock()
+        self.outside = os.open("/proc/self/ns/net", os.O_RDONLY)
 
     def command(self, *words):
         run(LAB, "--name", self.lab.name, *words, timeout=900)
@@ -56,6 +57,7 @@ class LabSite:
         self.must(n, "mkdir -p /run/lock/qemu-server /run/qemu-server")
 
     def down(self):
+        assert libc.setns(self.outside, 0) == 0
         self.command("down")
 
     def sources_of(self, n):

@@ -15,7 +15,7 @@ from pathlib import Path
 import cluster
 import libvirtd
 from harness import children_of, run
-from kit import HERE
+from kit import HERE, SPACING
 from model import LANES, SECTOR, SLOTS
 
 NODES = (1, 2, 3)
@@ -31,7 +31,7 @@ SERVICES = {  # in the order of their start: the command, and a test of whether 
 
 class Namespaces:
     is_lab = False
-    spacing, first_rounds = 1, SLOTS // LANES  # a new disk is full of data
+    spacing, first_rounds = SPACING, SLOTS // LANES  # a new disk is full of data
     slowness = 1
     storages = ("one", "two", "own", "tight")
 
@@ -59,7 +59,7 @@ class Namespaces:
         for name in (*self.storages, "bound"):
             os.mkdir(f"{self.top}/{name}")
         run("mount", "--bind", f"{self.top}/two", f"{self.top}/bound")
-        run("mount", "-t", "tmpfs", "-o", "size=7m", "none", f"{self.top}/tight")  # room for one disk
+        run("mount", "-t", "tmpfs", "-o", "size=36m", "none", f"{self.top}/tight")  # room for one disk
 
     def install(self, n, owner):
         home = Path(self.top, f"n{n}")
@@ -206,7 +206,8 @@ class Namespaces:
         """Yields the name of a volume that is there as if it had always been."""
         path = Path(self.path_of(storage, name := "200/vm-200-disk-0.raw"))
         path.parent.mkdir(exist_ok=True)
-        path.write_bytes(bytes(SLOTS * SECTOR))
+        path.touch()
+        os.truncate(path, SLOTS * SECTOR * SPACING)
         yield name
         path.unlink()
 
