@@ -70,13 +70,19 @@ static int promote(Lvm *l, STORAGED_VOL, const char *lv, struct storaged_error *
         return r < 0 ? r : layer_rename(l, lv, vol->name, err);
 }
 
+/* The tag of a finished step. While a LUN is missing it stays, so that the guest can start. */
+static int drop_tag(Lvm *l, const Tagged *t, struct storaged_error *err)
+{
+        return l->cmd.lacks_device ? 0 : change_tag(l, "deltag", t, err);
+}
+
 static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *err)
 {
         const VgLv *top = vg_find(&l->state, vol->name);
         int r = 0;
 
         if (top && strcmp(top->uuid, t->value) != 0) /* only the tag is left */
-                return change_tag(l, "deltag", t, err);
+                return drop_tag(l, t, err);
         if (top)
                 r = lvm_refuse_open(l, vol->name, err);
         if (r == 0 && top)
@@ -126,7 +132,7 @@ static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_
                 r = redirect(l, vol, all, old, t->lv, err);
         if (r > 0)
                 return 0; /* QEMU may still do it */
-        return r < 0 ? r : change_tag(l, "deltag", t, err);
+        return r < 0 ? r : drop_tag(l, t, err);
 }
 
 int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)

@@ -321,6 +321,7 @@ static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, Links **all, c
 {
         int r = chain_begin(l, vol, false, all, err);
 
+        r = r ?: lvm_cmd_check_whole(&l->cmd, "roll a volume back", err);
         r = r ?: links_find(l, vol, *all, snap, ret, err);
         r = r ?: links_need_own(l, vol, *all, *ret, err);
         r = r ?: links_need_content(l, vol, *ret, err);

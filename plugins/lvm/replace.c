@@ -122,7 +122,7 @@ int replace_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *
                                  "volume %s:%s: a change of its layers was interrupted; activate it on a single node "
                                  "to finish it",
                                  l->storage, vol->name);
-        if (!may_write)
+        if (!may_write || (l->cmd.lacks_device && !has_gap)) /* leftovers can wait for a missing LUN; a guest can't */
                 return 0;
         name_old(vol, old);
         replace_name_copy(vol, copy);

@@ -377,6 +377,21 @@ while usable() != 4:
 
     # --- removal
 
+    def test_a_node_that_lacks_a_lun_starts_a_guest_and_rolls_no_disk_back(self):
+        number, wwid = self.new_lun()
+        luns = f"{san.device(self.new_lun()[0])} {san.device(number)}"
+        first, second, conf = "files:100/vm-100-disk-0.qcow2", "half:vm-100-disk-0.qcow2", "/etc/pve/nodes/n1/qemu-server/100.conf"
+        self.addCleanup(self.on, 1, f"multipathd add map {wwid}; udevadm settle; rm {conf}; pvesm remove half; pvesm remove files; "
+                                    f"vgremove -ff half; pvremove -ff {luns}; udevadm settle", timeout=120)
+        self.must(1, f"""set -e; vgcreate -q half {luns}; pvesm add lvm half --vgname half --shared 1 --snapshot-as-volume-chain 1
+            pvesm add dir files --path /run/files --nodes n1; for s in files half; do pvesm alloc $s 100 '' 4M --format qcow2; done
+            mkdir -p $(dirname {conf}); printf 'scsi0: {first}\\nscsi1: {second}\\n' > {conf}; pvesm guest snapshot add 100 monday
+            qemu-io -c 'write -P 7 0 4k' $(pvesm path {first})
+            lvcreate -q -an -Zn -L 4M -n storaged-old-vm-100-disk-0.qcow2 --addtag pve-vm-100-disk-0.qcow2 half
+            udevadm settle; multipath -R 5 -f {wwid}""", timeout=300)
+        self.assertIn("is missing on this node", self.on(1, "pvesm guest snapshot rollback 100 monday 2>&1", timeout=120)[1])
+        self.must(1, f"qemu-io -r -c 'read -P 7 0 4k' $(pvesm path {first}) && pvesm activate {second} && pvesm deactivate {second}", timeout=120)
+
     def test_a_node_that_lacks_a_lun_does_not_mark_it_missing(self):
         number, wwid = self.new_lun()
         luns = f"{san.device(self.new_lun()[0])} {san.device(number)}"
