@@ -123,11 +123,9 @@ int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
 /* Not while it is released: it may be on its way between two nodes. A record without an owner stays released. */
 bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes)
 {
-        if (r->is_guarded)
+        if (r->is_guarded || __builtin_popcountll(answering) != n_nodes) /* a silent node may have the guest */
                 return false;
-        if (r->owner == HA_NONE)
-                return __builtin_popcountll(answering) == n_nodes;
-        return !r->is_released && (answering & ha_node_bit(r->owner));
+        return r->owner == HA_NONE || !r->is_released;
 }
 
 typedef struct ProfileQuery {

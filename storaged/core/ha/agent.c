@@ -112,7 +112,7 @@ enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_ORPHAN_KEEP;
         /* It is being recovered by hand. The old record would have it killed once its section is back. */
-        if (f->is_defined_here && !f->has_mistakes)
+        if (f->is_defined_here)
                 return HA_ORPHAN_RELEASE;
         /* A lost node's guard still knows the guest, so the failover can continue once the file is corrected. */
         return f->is_owner_lost && r->target == HA_NONE ? HA_ORPHAN_KEEP : HA_ORPHAN_RELEASE;

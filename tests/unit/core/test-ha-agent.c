@@ -100,6 +100,7 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
 {
         HaRecord r = HA_RECORD_INIT;
         const HaOrphanFacts failing_over = { .has_mistakes = true, .is_owner_lost = true };
+        HaOrphanFacts by_hand = failing_over;
 
         (void) state;
         r.state = HA_STATE_FENCE;
@@ -109,6 +110,8 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { true, .is_owner_lost = true, .is_defined_here = true }),
                          HA_ORPHAN_RELEASE);
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_KEEP);
+        by_hand.is_defined_here = true;
+        assert_int_equal(ha_judge_orphan(&r, &by_hand), HA_ORPHAN_RELEASE);
         r.target = 1; /* it may run there, and that guard forgets it */
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_RELEASE);
         r.is_released = true;
@@ -141,7 +144,8 @@ static void a_copy_writes_to_a_shared_volume_of_the_guest(void **state)
 static void a_namesake_replaces_only_a_guest_that_is_known_to_be_gone(void **state)
 {
         (void) state;
-        assert_true(ha_may_be_reinstalled(&(HaRecord) { .owner = 0 }, 03, 3));
+        assert_true(ha_may_be_reinstalled(&(HaRecord) { .owner = 0 }, 07, 3));
+        assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = 0 }, 03, 3));
         assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = 2 }, 03, 3));
         assert_false(ha_may_be_reinstalled(&(HaRecord) { .is_guarded = true }, 07, 3));
         assert_false(ha_may_be_reinstalled(&(HaRecord) { .is_released = true }, 07, 3));
