@@ -34,8 +34,9 @@
 /* Defaults that the node's administrator has set. */
 typedef struct Hand {
         char (*keys)[64], (*values)[128];
-        size_t n, n_all;     /* n_all: keywords of all sections */
-        bool has_retry_else; /* no_path_retry is set for arrays or LUNs */
+        size_t n, n_all;      /* n_all: keywords of all sections */
+        bool has_retry_else;  /* no_path_retry is set for arrays or LUNs */
+        bool has_kpartx_else; /* so is skip_kpartx */
 } Hand;
 
 typedef struct Apply {
@@ -74,6 +75,7 @@ static int take_hand(void *userdata, const char *section, const char *key, const
         h->n_all++;
         if (strcmp(section, "defaults") != 0) {
                 h->has_retry_else |= strcmp(key, "no_path_retry") == 0;
+                h->has_kpartx_else |= strcmp(key, "skip_kpartx") == 0;
                 return 0;
         }
         keys = reallocarray(h->keys, h->n + 1, sizeof(*keys));
@@ -221,12 +223,30 @@ static int prepare_overrides(Apply *p)
                           text[strlen(text) - 1] == '\n' ? "" : "\n");
 }
 
-static int find_retry(void *userdata, const char *section, const char *key, const char *value)
+typedef struct KeySearch {
+        const char *key;
+        bool is_found;
+} KeySearch;
+
+static int find_key(void *userdata, const char *section, const char *key, const char *value)
 {
+        KeySearch *s = userdata;
+
         (void) section;
         (void) value;
-        *(bool *) userdata |= strcmp(key, "no_path_retry") == 0;
+        s->is_found |= strcmp(key, s->key) == 0;
         return 0;
+}
+
+static bool is_in_overrides(const Apply *p, const char *key)
+{
+        const char *overrides = storaged_config_get(p->act->args, "overrides");
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        KeySearch s = { .key = key };
+
+        if (overrides)
+                (void) conf_read(overrides, strlen(overrides), find_key, &s, &why);
+        return s.is_found;
 }
 
 /*
@@ -235,13 +255,9 @@ static int find_retry(void *userdata, const char *section, const char *key, cons
  */
 static const char *get_retry(const Apply *p, char buf[static CFG_NUMBER_SIZE])
 {
-        const char *overrides = storaged_config_get(p->act->args, "overrides"),
-                   *own = hand_find(&p->hand, "no_path_retry");
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        bool is_set = p->hand.has_retry_else;
+        const char *own = hand_find(&p->hand, "no_path_retry");
+        bool is_set = p->hand.has_retry_else || is_in_overrides(p, "no_path_retry");
 
-        if (overrides)
-                (void) conf_read(overrides, strlen(overrides), find_retry, &is_set, &why);
         return is_set ? NULL : cfg_pick_retry(&p->cfg, own, hand_find(&p->hand, "polling_interval"), buf);
 }
 
@@ -277,7 +293,8 @@ static int decide_partitions(Apply *p)
         AUTO(freep) char *old = NULL;
         char path[PATH_MAX];
 
-        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx"))
+        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx") || p->hand.has_kpartx_else ||
+            is_in_overrides(p, "skip_kpartx"))
                 return 0;
         file_path(p->act, "/etc/multipath/conf.d/" DROP_IN, path);
         (void) text_read(path, FILE_MAX, &old); /* replace_files() reports it */

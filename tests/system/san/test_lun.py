@@ -334,6 +334,15 @@ class Config(DaemonTest):
         self.write("multipath.cfg", "wwid: 3600b\n")
         self.assertEqual(self.skipping(), {})
 
+    def test_partitions_follow_the_settings_for_an_array(self):
+        device = "devices {\n device {\n vendor IBM\n product 2145\n skip_kpartx no\n }\n}\n"
+        for wwid, own, overrides in (("3600a", device, ""), ("3600b", "", device)):
+            self.write_conf("multipath.conf", own)
+            self.write("multipath-overrides.conf", overrides)
+            self.write("multipath.cfg", f"wwid: {wwid}\n")
+            self.assertEqual(self.skipping(), {})
+            self.assertIn(wwid, self.conf())
+
     def test_partitions_stay_if_they_have_devices(self):
         self.write_conf("../sys/block/dm-7/dm/uuid", "part2-mpath-3600a\n")
         self.write("multipath.cfg", "wwid: 3600a\nwwid: 3600b\n")
