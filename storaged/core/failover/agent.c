@@ -7,6 +7,7 @@
 
 #include <sys/inotify.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/sysinfo.h>
 
 #include "base/log.h"
@@ -72,10 +73,14 @@ static void watch_domains(Core *c, const char *top, sd_event_source **source)
 {
         AUTO(freep) char *path = NULL;
 
+        if (*source || str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) < 0)
+                return;
+        /* libvirt may create this folder only with the first definition, and without resources no round would follow.
+         */
+        if (str_eq(top, "etc"))
+                (void) mkdir(path, 0755);
         /* If this fails, the next round tries again, and sees any change. */
-        if (!*source && str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) >= 0)
-                (void) sd_event_add_inotify(c->event, source, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE,
-                                            on_definition, c);
+        (void) sd_event_add_inotify(c->event, source, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE, on_definition, c);
 }
 
 static bool is_first_online(const Core *c, const HaStore *s)
