@@ -5,10 +5,15 @@
  *
  * A round is LANES writes in flight at once, then a flush. Each sector holds the round's number and the incarnation,
  * which is new for each boot and disk. The guest reports each confirmed round on its serial line (witness.py), and
- * model.py computes from that what the disk must hold. LANES, SLOTS and SPACING come from there.
+ * model.py computes from that what the disk must hold.
  */
 #include <stdint.h>
 
+#define LANES 4 /* these two as in model.py */
+#define SLOTS 8192
+#ifndef SPACING
+#define SPACING 1 /* sectors from slot to slot */
+#endif
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
 #define VIRTIO_VENDOR 0x1af4
