@@ -77,11 +77,12 @@ class LiveChain:
 
     def job(self, command, **arguments):
         self.qmp(command, job_id="job", auto_dismiss=False, **arguments)
-        deadline = time.monotonic() + 120
+        deadline, is_completing = time.monotonic() + 120, False
         while (job := self.qmp("query-jobs")[0])["status"] != "concluded":
             assert time.monotonic() < deadline, job
-            if job["status"] == "ready":
+            if job["status"] == "ready" and not is_completing:  # it stays ready for a moment
                 self.qmp("job-complete", id="job")
+                is_completing = True
             time.sleep(0.01)
         self.qmp("job-dismiss", id="job")
         assert "error" not in job, job
