@@ -195,6 +195,7 @@ class Files(Claims):
         wait_until(lambda: [t["state"] for t in self.tickets() if t["expires"] > time.time()] == ["prepared"], "it is renewed")
         self.configure(self.n2)
         expire()
+        wait_until(lambda: not self.tickets(), "it ends, even if the slower node has just renewed it, too", 120)
         self.ends_with(self.n2)
 
     def test_the_next_step_waits_for_a_ticket_that_is_being_settled(self):
