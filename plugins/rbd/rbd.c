@@ -432,7 +432,7 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS,
+        .flags = STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
         .location = "rbd:{pool=rbd}/{namespace=}",
         .servers = "{monhost=/ceph.conf}",
         .qemu_protocol = "rbd",

@@ -91,7 +91,7 @@ typedef struct Words {
 /* The id of a storage may be a common word, such as "local" or "backup": it only counts where an id is expected. */
 static bool names_hidden_storage(const Request *r, const Words *w)
 {
-        const char *of_lock = str_skip(w->now, "storage-") ?: str_skip(w->now, "guests-");
+        const char *of_lock = str_skip(w->now, "storage-") ?: str_skip(w->now, "storaged-volume-") ?: str_skip(w->now, "guests-");
 
         if (is_hidden_storage(r, of_lock))
                 return true;

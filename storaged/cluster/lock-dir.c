@@ -19,6 +19,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <linux/magic.h>
 #include <stdio.h>
@@ -158,7 +159,7 @@ int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *on
         if (r < 0 || !is_fuse(parent))
                 return r == -ENOENT ? 0 : r;
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                r = !only || str_eq(only, names.items[i]) ? break_one(parent, names.items[i], call) : 0;
+                r = !only || fnmatch(only, names.items[i], 0) == 0 ? break_one(parent, names.items[i], call) : 0;
                 if (r > 0)
                         r = strlist_adds(ret, names.items[i]);
         }

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/digest.h"
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/str.h"
@@ -207,9 +208,22 @@ static bool name_is_valid(const char *name)
         if (!*name || *name == '.' || strlen(name) > NAME_MAX_BYTES)
                 return false;
         for (const char *c = name; *c; c++)
-                if (!isalnum((unsigned char) *c) && !strchr("_.-", *c))
+                if (!isalnum((unsigned char) *c) && !strchr("_.-:", *c))
                         return false;
         return true;
+}
+
+void cluster_lock_fit_name(char *name)
+{
+        char digest[DIGEST_SHA1_HEX];
+
+        if (strlen(name) > NAME_MAX_BYTES) {
+                digest_sha1_hex(name, strlen(name), digest);
+                (void) memcpy(name + NAME_MAX_BYTES - sizeof(digest), digest, sizeof(digest));
+        }
+        for (char *c = name; *c; c++)
+                if (!isalnum((unsigned char) *c) && !strchr("_.-", *c))
+                        *c = ':';
 }
 
 int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const char *reason, uint64_t deadline_usec,
@@ -251,6 +265,8 @@ int cluster_lock_acquire(ClusterLocks *l, const char *name, bool is_local, const
 
 void cluster_lock_couple(ClusterLock *first, ClusterLock *second)
 {
+        while (first->second)
+                first = first->second;
         first->second = second;
         second->first = first;
 }

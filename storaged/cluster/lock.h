@@ -49,6 +49,8 @@ void cluster_locks_set_life(ClusterLocks *l, unsigned seconds);
 /* Called once: with the lock held, or with `err`: -ETIMEDOUT after the deadline; -EROFS, -EACCES without quorum. */
 typedef void (*cluster_lock_fn)(void *userdata, ClusterLock *lock, const struct storaged_error *err);
 
+/* Turns any text into a name. Two texts may get the same one, which only makes them wait for each other. */
+void cluster_lock_fit_name(char *name);
 /*
  * Requests a lock. fn is called from the event loop, never before this returns. It is not called if this fails: -EINVAL
  * (bad name), -ENOMEM, -ECANCELED (the daemon stops).
@@ -85,7 +87,7 @@ int cluster_lock_identify(const ClusterLock *lock, json_object *o);
  */
 json_object *cluster_locks_to_json(const ClusterLocks *l);
 /*
- * Removes the locks of the node with the id `holder`, if it is no member, and appends their names. `only`: one name, or
+ * Removes the locks of the node with the id `holder`, if it is no member, and appends their names. `only`: a glob, or
  * NULL. Finds none unless the directory is on clusterfs. Blocks.
  */
 int cluster_locks_break(const char *cluster_dir, uint32_t holder, const char *only, bool is_dry_run, StrList *ret);

@@ -13,6 +13,7 @@
 #include <storaged/error.h>
 #include <systemd/sd-event.h>
 
+#include "base/digest.h"
 #include "base/fs.h"
 #include "base/paths.h"
 
@@ -36,8 +37,8 @@ typedef struct Schema Schema;
 typedef struct StorageConfig StorageConfig;
 typedef struct Streams Streams;
 typedef struct TaskStore TaskStore;
+typedef struct VolumeHold VolumeHold;
 typedef struct VolumeJob VolumeJob;
-typedef struct VolumeUse VolumeUse;
 typedef struct Watch Watch;
 typedef struct WorkerPool WorkerPool;
 
@@ -113,11 +114,16 @@ struct Core {
         json_object *first_seen;             /* wire/first-seen.h */
         json_object *pve_state;              /* core/pve/host.c */
         bool has_renewal_failed;             /* core/members/renewal.c: the last attempt left work to do */
-        VolumeUse *uses;                     /* core/volume/volume-busy.c */
+        VolumeHold *holds;                   /* core/volume/hold.c */
+        json_object *node_records;           /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */
         uint32_t *containers;                /* the ids of all containers in the cluster directory */
         size_t n_containers;
+        struct {
+                char digest[DIGEST_SHA1_HEX]; /* of the storage.cfg for which an update was begun */
+                uint64_t wait_end_usec;
+        } twins; /* core/storage/twins.c */
         sd_event_source *config_watch;
         bool is_stopping;    /* nothing new may begin */
         bool is_passive;     /* storages, tasks and locks are NULL */

@@ -76,6 +76,8 @@
 #include "core/storage/proof.h"
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
+#include "core/storage/twins.h"
+#include "core/volume/hold.h"
 #include "core/volume/managed.h"
 #include "core/thin/thin.h"
 #include "core/volume/migrate.h"
@@ -99,6 +101,8 @@ static const Duty *const duties[] = {
         &options_duty,          /* core/config/options.c */
         &links_duty,            /* core/nodes/links.c */
         &group_duty,            /* core/storage/group.c */
+        &twins_duty,            /* core/storage/twins.c */
+        &hold_duty,             /* core/volume/hold.c */
         &proof_duty,            /* core/storage/proof.c */
         &monitor_duty,          /* core/monitor/monitor.c */
         &fencing_duty,          /* core/fencing/upkeep.c */
@@ -483,6 +487,8 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         int r = job_ha_check_storage(j, d, err) ?: job_lun_check_dependents(j, d, err);
 
+        if (r >= 0 && !d->storage) /* its leases must still be found afterwards */
+                r = job_twins_update(j, err);
         return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 
@@ -492,6 +498,8 @@ static void on_defined(Job *j, Defining *d, bool is_written)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         manage_on_defined(j, d, is_written);
+        if (is_written)
+                (void) job_twins_update(j, &ignored);
         if (is_written && storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
                 unleased_adopt(j, d);
@@ -545,7 +553,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
 
         r = worker_pool_new(&c->workers, c->event, o->worker_path, &limits);
         if (r >= 0)
-                r = access_open(c);
+                r = access_open(c) ?: cluster_files_open(c, (const ClusterFileType *const[]) { &twins_file, NULL });
         if (r >= 0)
                 r = login_open(c, o->worker_path);
         if (r < 0)

@@ -9,11 +9,15 @@ from harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
 
 
 def first_release(*more):
+    return release("first", *more)
+
+
+def release(name, *more):
     """The folder with its programs, those named too; skips the test where they can't be had."""
-    argv = [os.path.join(REPO, "tests/upgrade/release"), "first", *more]
+    argv = [os.path.join(REPO, "tests/upgrade/release"), name, *more]
     r = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if r.returncode == 77:
-        raise unittest.SkipTest((r.stderr.strip().splitlines() or ["the first release can't be built"])[-1])
+        raise unittest.SkipTest((r.stderr.strip().splitlines() or [f"the release {name} can't be built"])[-1])
     if r.returncode:
         raise AssertionError(f"tests/upgrade/release ended with {r.returncode}: {r.stderr[-2000:]}")
     return r.stdout.strip()

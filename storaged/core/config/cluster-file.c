@@ -12,6 +12,7 @@
 #include "base/digest.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/job/aside.h"
 
@@ -31,7 +32,7 @@ typedef struct ClusterFile {
 
 struct ClusterFiles {
         size_t n_files;
-        ClusterFile files[];
+        ClusterFile files[16];
 };
 
 /* What a thread reads or writes. It owns its path, because a thread that hangs outlives the files. */
@@ -247,22 +248,19 @@ const Duty cluster_files_duty = { "read", "cluster files", .files = DUTY_FILES("
 
 int cluster_files_open(Core *c, const ClusterFileType *const *types)
 {
-        size_t n = 0;
-
-        while (types[n])
-                n++;
-        c->files = calloc(1, sizeof(*c->files) + n * sizeof(ClusterFile));
+        c->files = c->files ?: calloc(1, sizeof(*c->files));
         if (!c->files)
                 return -ENOMEM;
-        for (size_t i = 0; i < n; i++) {
+        for (; *types; types++) {
                 ClusterFile *f = &c->files->files[c->files->n_files++];
 
-                *f = (ClusterFile) { .type = types[i], .core = c };
+                assert(c->files->n_files <= ELEMENTSOF(c->files->files));
+                *f = (ClusterFile) { .type = *types, .core = c };
                 if (str_printf(&f->path, "%s/%s", c->paths.cluster, f->type->name) < 0)
                         return -ENOMEM;
+                if (!c->is_passive && !c->is_late)
+                        read_in_background(f);
         }
-        if (!c->is_passive && !c->is_late)
-                cluster_files_changed(c, NULL);
         return 0;
 }
 

@@ -10,7 +10,7 @@
 
 #define CLUSTER_FILE_LOCK_WAIT_USEC UINT64_C(10000000)
 
-/* A constant for each file. Those with `parse` are listed in access/access.c. */
+/* A constant for each file. Those with `parse` must be given to cluster_files_open(). */
 typedef struct ClusterFileType {
         const char *name; /* below the cluster directory: "priv/token.cfg" */
         const char *lock; /* "file-priv_token_cfg" */
@@ -21,7 +21,7 @@ typedef struct ClusterFileType {
         void (*changed)(Core *c, const void *before, const void *value);
 } ClusterFileType;
 
-/* `types` ends with NULL. Sets Core.files and reads the files. */
+/* `types` ends with NULL. Adds the files to Core.files and reads them. */
 int cluster_files_open(Core *c, const ClusterFileType *const *types);
 void cluster_files_close(Core *c);
 /* A request begins: the next use of each file checks whether it has changed. */

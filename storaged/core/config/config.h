@@ -38,6 +38,7 @@ typedef struct StorageConfig {
         bool is_implied; /* `local` with its built-in definition: the file has none, or (`line` is set) a different one
                           */
         char *listed;    /* its row of GET /storage as text, made on first use */
+        char source[DIGEST_SHA1_HEX]; /* storage_get_source(), likewise */
         StrMapEntry by_id;
 } StorageConfig;
 

@@ -2,6 +2,7 @@
 /* A type that declares no traits, or is unknown, has only those that follow from the standard properties. */
 #include "core/config/traits.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -147,4 +148,59 @@ static bool overlaps_by(const StorageConfig *a, const StorageConfig *b, const ch
 bool storage_overlaps(const StorageConfig *s, const StorageConfig *other)
 {
         return s && other && (overlaps_by(s, other, "path") || overlaps_by(s, other, storage_get_traits(s)->source));
+}
+
+/* Leading, repeated and trailing slashes don't count. Nor does the case of a server's name. */
+static void add_normalized(StrBuf *b, const char *text, size_t len, bool is_server)
+{
+        for (size_t i = strspn(text, "/"); i < len; i++)
+                if (text[i] != '/' || (i + 1 < len && text[i + 1] != '/'))
+                        strbuf_addc(b, (char) (is_server ? tolower((unsigned char) text[i]) : text[i]));
+        strbuf_addc(b, '\n');
+}
+
+static void add_image_dir(StrBuf *b, const StorageConfig *s)
+{
+        const char *given = strstr(storage_config_get(s, "content-dirs") ?: "", "images=");
+        const char *dir = given ? strchr(given, '=') + 1 : "images";
+
+        add_normalized(b, dir, strcspn(dir, ",; "), false);
+}
+
+const char *storage_get_source(const StorageConfig *s)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        const char *keys = storage_get_traits(s)->source;
+        char key[STORAGED_ERROR_PARAM];
+
+        if (s->source[0] || s->broken || storage_has_whole_luns(s) || (!keys && !storage_config_get(s, "path")))
+                return s->source;
+        keys = keys ?: "path";
+        while (take_word(&keys, key)) {
+                const char *value = storage_config_get(s, key) ?: "";
+
+                strbuf_addf(&b, "%s=", key);
+                add_normalized(&b, value, strlen(value), str_eq(key, "server"));
+        }
+        add_image_dir(&b, s);
+        if (strbuf_error(&b) >= 0)
+                digest_sha1_hex(b.data, b.len, ((StorageConfig *) s)->source);
+        return s->source;
+}
+
+bool storage_has_same_image_dir(const StorageConfig *a, const StorageConfig *b)
+{
+        AUTO(strbuf_deinit) StrBuf x = STRBUF_INIT, y = STRBUF_INIT;
+
+        add_image_dir(&x, a);
+        add_image_dir(&y, b);
+        return str_eq(x.data, y.data);
+}
+
+bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b)
+{
+        for (size_t i = 0; i < a->nodes.n; i++)
+                if (strlist_has(&b->nodes, a->nodes.items[i]))
+                        return true;
+        return a->nodes.n == 0 || b->nodes.n == 0;
 }

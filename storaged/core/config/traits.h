@@ -44,3 +44,9 @@ bool storage_has_whole_luns(const StorageConfig *s);
 int storage_expand(const StorageConfig *s, const char *template, char **ret);
 /* Whether `other` has the same data as `s`, or one lies within the other, as far as the definitions show. */
 bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);
+/* A digest of where the definition says that its disks are; "" if it does not say, or if they are whole LUNs. */
+const char *storage_get_source(const StorageConfig *s);
+/* Whether both keep their disks in the same subdirectory. */
+bool storage_has_same_image_dir(const StorageConfig *a, const StorageConfig *b);
+/* Whether some node may have both. */
+bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b);

@@ -4,7 +4,7 @@
 
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/pve/manage.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"

@@ -4,7 +4,7 @@
 
 #include "core/config/config.h"
 #include "core/fencing/roster.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume.h"

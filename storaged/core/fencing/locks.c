@@ -9,6 +9,7 @@
 #include "base/macro.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
+#include "core/volume/lock.h"
 
 #define IDLE_S 5 /* a storaged that has just started may take a lock before it is heard */
 
@@ -87,9 +88,12 @@ int job_locks_break(Job *j, const char *node, struct storaged_error *err)
 
 int job_locks_break_storage(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
-        AUTO(freep) char *name = NULL;
+        AUTO(freep) char *name = NULL, *volumes = NULL;
 
-        return str_printf(&name, "storage-%s", storage) < 0 ? error_oom(err) : job_break(j, node, name, err);
+        if (str_printf(&name, "storage-%s", storage) < 0 ||
+            str_printf(&volumes, VOLUME_LOCK_PREFIX "%s:*", storage) < 0)
+                return error_oom(err);
+        return job_break(j, node, name, err) ?: job_break(j, node, volumes, err);
 }
 
 static int break_idle(Core *c, void *data, struct storaged_error *err)

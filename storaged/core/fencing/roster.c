@@ -307,6 +307,9 @@ int roster_make_record(bool has_watchdog, json_object **ret)
         if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
             json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
                 return -ENOMEM;
+        /* For core/volume/lock.c. It is kept here because an earlier release rewrites this record without it. */
+        if (json_add_bool01(o, "volume-locks", true) < 0)
+                return -ENOMEM;
         *ret = TAKE(o);
         return 0;
 }

@@ -457,10 +457,13 @@ static int update_record(Job *j, Fencing *f, const Roster *roster, struct storag
 static int keep_record(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
         int r = load_roster(j, &roster, err);
 
         (void) data;
-        return r < 0 ? r : update_record(j, job_get_core(j)->fencing, &roster, err);
+        json_object_put(c->node_records);
+        c->node_records = r < 0 ? NULL : json_object_get(roster.records);
+        return r < 0 ? r : update_record(j, c->fencing, &roster, err);
 }
 
 /* --- lost nodes */
@@ -578,5 +581,6 @@ void fencing_close(Core *c)
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);
         json_object_put(f->dropped);
+        json_object_put(TAKE(c->node_records));
         free(f);
 }

@@ -15,7 +15,7 @@
 #include "core/nodes/node-call.h"
 #include "core/ha-store/survivor.h"
 #include "core/nodes/nodes.h"
-#include "core/volume/activation.h"
+#include "core/volume/records.h"
 #include "core/volume/migrate.h"
 #include "wire/json-rows.h"
 
@@ -25,7 +25,7 @@
 typedef struct Arrival {
         Ticket ticket;
         Guest guest; /* only its id and UUID; zeroed until it is found */
-        VolumeRecords records;
+        Lease lease;
         ArrivalFacts facts;
         uint64_t source_since_usec;
         uint64_t searched_usec;
@@ -67,22 +67,17 @@ static void arrival_free(void *data)
         free(a);
 }
 
-static int read_records(Core *c, void *data, struct storaged_error *err)
-{
-        Arrival *a = data;
-
-        return volume_records_load(&c->paths, a->ticket.volume, &a->records, err);
-}
-
 /* Whether both nodes may still write. Records that can't be read don't say otherwise. */
 static bool is_open(Job *j, Arrival *a)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        const Ticket *t = &a->records.ticket;
+        AUTO(freep) VolumeRecords *v = NULL;
 
-        return job_aside(j, read_records, a, &ignored) < 0 ||
-               (ticket_is_for(t, &a->records.lease) && t->created == a->ticket.created &&
-                str_eq(t->target, a->ticket.target) && t->state != TICKET_COMMITTING);
+        if (job_read_lease(j, a->ticket.volume, &v, &ignored) < 0)
+                return true;
+        a->lease = v->lease;
+        return ticket_is_for(&v->ticket, &v->lease) && v->ticket.created == a->ticket.created &&
+               str_eq(v->ticket.target, a->ticket.target) && v->ticket.state != TICKET_COMMITTING;
 }
 
 /* --- watching a guest */
@@ -207,8 +202,8 @@ static int watch_guest(Job *j, void *data, struct storaged_error *err)
                         log_result(a, look(j, a, err), err);
                 return DUTY_E_AGAIN;
         }
-        if (a->facts.is_held && lease_holds(&a->records.lease, a->ticket.target) &&
-            take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
+        if (a->facts.is_held && lease_holds(&a->lease, a->ticket.target) && take_step(j, a, ARRIVAL_RESUME, err) < 0 &&
+            err->code != -ECANCELED)
                 log_warning("%s", err->text);
         return 0;
 }
@@ -262,7 +257,7 @@ static int search(Job *j, void *data, struct storaged_error *err)
 
         if (!is_open(j, a))
                 return 0;
-        if (lease_is_shared(&a->records.lease) && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
+        if (lease_is_shared(&a->lease) && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
             !(a->guest.uuid && duty_has(job_get_core(j), &guest_duty, a->guest.uuid)))
                 log_result(a, find_guest(j, a, err), err);
         return DUTY_E_AGAIN;

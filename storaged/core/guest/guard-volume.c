@@ -12,7 +12,7 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/guest/overlays.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
 #include "core/volume/managed.h"
@@ -255,16 +255,13 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
 static int check_activation(Job *j, const Guarded *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 }, there = { 0 };
-        AUTO(freep) VolumeRecords *records = NULL;
+        const VolumeRecords *records = g->request->records;
         InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
         const Core *c = job_get_core(j);
         int r = job_managed_get(j, g->request->storage, err);
 
-        if (r != 0)
+        if (r != 0 || lease_is_held(&records->lease) || records->is_shared_disk)
                 return r < 0 ? r : 0;
-        r = job_read_records(j, g->volid, &records, err);
-        if (r < 0 || lease_is_held(&records->lease) || records->is_shared_disk)
-                return r;
         r = job_inventory_of_configs(j, &confs, err);
         INVENTORY_EACH (guest, &confs) {
                 const Need *n = guest_find_need(guest, g->volid);
@@ -285,12 +282,12 @@ static bool is_idle(const Guest *guest)
 static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO(freep) VolumeRecords *records = NULL;
+        const VolumeRecords *records = g->request->records;
         const char *step = json_get_string(g->request->args, "step"), *leaver;
-        int r = job_read_records(j, g->volid, &records, err);
+        int r;
 
-        if (r < 0 || !ticket_is_for(&records->ticket, &records->lease))
-                return r;
+        if (!ticket_is_for(&records->ticket, &records->lease))
+                return 0;
         if (records->ticket.state == TICKET_PREPARED)
                 leaver = str_eq(step, "commit")  ? records->ticket.source
                          : str_eq(step, "abort") ? records->ticket.target
@@ -445,7 +442,7 @@ static bool is_concerned(const VolumeJob *request)
         json_object *args = request->args;
 
         /* A move has asked the guard for its source, and its target is its own. */
-        if (!s || !s->type || request->is_move || volume_op_has(request->op, OP_LIVE))
+        if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
                 return false;
         if (is_upload(request))
                 return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");

@@ -9,7 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/guest.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/preflight.h"
 #include "core/storage/sharing.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "wire/guest.h"
 
 /*

@@ -68,19 +68,6 @@ int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storag
         return 0;
 }
 
-int resume_check_lease(const VolumeRecords *v, const char *node, enum guest_owner owner, struct storaged_error *err)
-{
-        if (v->is_shared_disk || lease_holds(&v->lease, node))
-                return 0;
-        if (lease_is_held(&v->lease))
-                return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
-                                 v->volid);
-        if (owner == GUEST_PVE) /* its configuration is still on this node */
-                return 0;
-        return error_set(err, -ENOLCK,
-                         "this node has no lease of volume '%s': activate it if no other node has used it", v->volid);
-}
-
 static void on_refreshed(void *call)
 {
         job_call_done(call, NULL, NULL);
@@ -142,7 +129,10 @@ static int check_owner(Job *j, const Guest *g, const char *storage, const char *
         /* Until the migration is committed, its manager may still continue the source's copy. */
         if (r >= 0 && str_eq(v->lease.partner, c->node) && !guest_find_failed_disk(g))
                 return error_set(err, -EBUSY, "its migration to this node is not committed yet");
-        return r < 0 ? r : resume_check_lease(v, c->node, g->owner, err);
+        /* Under Proxmox VE, a guest whose configuration is still on this node has run on no other. */
+        return r
+                       ?: volume_access_next(
+                                  v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
 }
 
 static int check_grown(const Round *round, const Need *disk, struct storaged_error *err)

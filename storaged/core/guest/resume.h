@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Resumes the guests of this node that an I/O error has paused, once their storages are back. */
-#include "core/guest/records.h"
+#include "core/volume/access.h"
 #include "core/job/duty.h"
 #include "core/problem/problem.h"
 #include "core/storage/storage.h"
@@ -33,7 +33,5 @@ typedef struct ResumeStorage {
 
 /* Pure. Fails if the storage would fail that disk again. */
 int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err);
-/* Pure. Fails if a node other than `node` may have written to the volume while the guest was paused. */
-int resume_check_lease(const VolumeRecords *v, const char *node, enum guest_owner owner, struct storaged_error *err);
 /* -EAGAIN unless all storages of the guest are active. It asks each of them. */
 int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err);

@@ -79,8 +79,7 @@ static int add_holders(const Core *c, const Listing *l, json_object *row, struct
         if (r < 0 || !lease_is_held(&lease))
                 return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
         holders = json_ensure(row, "holders", json_object_new_array);
-        if (!holders || lease_add_holder(holders, &lease, lease.node) < 0 ||
-            (lease_is_shared(&lease) && lease_add_holder(holders, &lease, lease.partner) < 0))
+        if (!holders || lease_add_holders(holders, &lease) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }

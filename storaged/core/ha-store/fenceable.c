@@ -6,22 +6,23 @@
 #include "core/ha-store/store.h"
 #include "core/nodes/guard-client.h"
 
-bool fenceable_needs_check(const Core *c)
+static bool needs_check(const Core *c)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
 
         return guard_state_read(c->paths.root, &guard, NULL) < 0 ? ha_is_used(c) : guard.is_in_charge;
 }
 
-static int check(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+int job_fenceable_check(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int none,
-                r = storage ? job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err) : error_oom(err);
+        int none, r;
 
-        (void) ret;
+        if (!needs_check(job_get_core(j)))
+                return 0;
+        r = job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
                 r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
         if (r < 0 || !guard.can_be_fenced)
@@ -30,10 +31,4 @@ static int check(Job *j, void *storage, json_object **ret, struct storaged_error
         if (r < 0 || (s.self != HA_NONE && strlist_has(&s.can_fence[s.self], storage)))
                 return r;
         return job_guard_set_fenceable(j, false, err);
-}
-
-void fenceable_check(Core *c, const char *storage, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { "hacheck", storage, .run = check, .data = strdup(storage), .free_data = free }, fn,
-                  userdata);
 }

@@ -10,7 +10,5 @@
 #define FENCEABLE_LOCK "ha-fenceable"
 #define FENCEABLE_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
-/* False on a node without HA. It does not wait. */
-bool fenceable_needs_check(const Core *c);
-/* After this node has entered a lease on the storage, and before it uses the volume. Copies the id. */
-void fenceable_check(Core *c, const char *storage, reply_fn fn, void *userdata);
+/* After this node has entered a lease on the storage, and before it uses the volume. Does nothing without HA. */
+int job_fenceable_check(Job *j, const char *storage, struct storaged_error *err);

@@ -368,7 +368,7 @@ static int job_init(Job *j, struct storaged_error *err)
 {
         const JobSpec *spec = &j->spec;
         Core *c = j->core;
-        int r = str_printf(&j->name, "%s %s", spec->name, spec->id);
+        int r = str_printf(&j->name, "%s%s%s", spec->name, str_eq(spec->id, "") ? "" : " ", spec->id);
 
         if (r >= 0)
                 r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);

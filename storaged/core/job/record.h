@@ -20,6 +20,8 @@ enum record_kind {
         RECORD_LOCAL_LEASE,
         RECORD_TICKET,
         RECORD_SHARED_DISK,
+        RECORD_HOLD,
+        RECORD_TWINS,
         RECORD_MANAGED,
         RECORD_LOAN,
         RECORD_SAVED_GUEST,

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume.h"

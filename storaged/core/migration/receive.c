@@ -11,7 +11,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"

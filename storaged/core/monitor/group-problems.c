@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "core/config/traits.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/job/duty.h"
 #include "core/monitor/lun-watch.h"
 #include "core/monitor/state.h"

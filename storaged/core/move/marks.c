@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes and lists marks (core/volume/mark.h). They change under the storage's lock, like the leases they guard. */
+/* Writes and lists marks (core/volume/mark.h). They change under the volume's lock, like the leases they guard. */
 #include "core/move/parts.h"
 
 #include "core/config/config.h"
@@ -7,20 +7,23 @@
 #include "core/move/outcome.h"
 #include "core/ha-store/survivor.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/call-lock.h"
+#include "core/volume/lock.h"
+#include "core/volume/records.h"
 
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 typedef struct MarkFile {
         const char *volid;
         enum record_kind kind;
-        Mark mark;
+        VolumeRecords *records;
+        Mark mark; /* under any id of the volume */
         ClusterLock *lock;
 } MarkFile;
 
 static void file_deinit(MarkFile *f)
 {
         mark_deinit(&f->mark);
+        free(f->records);
         (void) cluster_lock_release(f->lock);
 }
 
@@ -43,9 +46,11 @@ static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, st
         if (for_change)
                 r = node_check_quorum(c, s, err);
         if (r >= 0 && for_change)
-                r = job_lock_storage(j, storage, LOCK_WAIT_USEC, &f->lock, err);
+                r = job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &f->lock, err);
         if (r >= 0)
-                r = job_record_read(j, f->kind, volid, &o, err);
+                r = job_read_mark(j, volid, &f->records, err);
+        if (r >= 0 && f->records->mark.state != MARK_NONE)
+                r = job_record_read(j, f->kind, f->records->mark.volume, &o, err);
         if (r < 0 || !o)
                 return r;
         r = mark_from_json(o, &f->mark);
@@ -55,7 +60,7 @@ static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, st
 static int file_remove(Job *j, const MarkFile *f, struct storaged_error *err)
 {
         assert(f->lock);
-        return job_record_remove(j, f->kind, f->volid, f->lock, err);
+        return job_store_records(j, f->records, RECORDS_NO_MARK, f->lock, err);
 }
 
 int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err)
@@ -65,6 +70,7 @@ int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err)
 
         assert(ret->state == MARK_NONE);
         *ret = f.mark;
+        free(f.records);
         return r;
 }
 
@@ -120,7 +126,8 @@ int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enu
                 return r;
         mark.since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         o = mark_to_json(&mark);
-        return job_record_write(j, f.kind, f.volid, o, f.lock, err);
+        f.records->ids[0].has_mark = false; /* the new mark replaces those under other ids */
+        return job_record_write(j, f.kind, f.volid, o, f.lock, err) ?: file_remove(j, &f, err);
 }
 
 /* --- for others */

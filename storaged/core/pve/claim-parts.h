@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shared by the files of a claim: its request, and what it knows while it holds the storage's lock. */
+/* Shared by the files of a claim: its request, and what it knows while it holds the volume's lock. */
 #include "base/clock.h"
 #include "core/guest/inventory.h"
-#include "core/guest/records.h"
+#include "core/volume/records.h"
 #include "core/pve/claim-rules.h"
 #include "core/pve/claim.h"
 
@@ -30,7 +30,7 @@ typedef struct ClaimView {
 
 /* claim-view.c */
 void claim_view_deinit(ClaimView *v);
-/* Takes the storage's lock, then reads the records and the guests' configurations. */
+/* Takes the volume's lock, then reads the records and the guests' configurations. */
 int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_error *err);
 /* Runs an operation on the volume. v: it was decided on under that lock, which it takes; or NULL. args are borrowed. */
 int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_object *args, struct storaged_error *err);

@@ -74,6 +74,7 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         const char *here = c->core->node;
         const Guest *user, *configured;
         ReleaseFacts facts = { 0 };
+        Holds holds = { 0 };
         int r = claim_view_open(j, c, &v, err);
 
         (void) ret;
@@ -93,7 +94,9 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         facts.is_moving = v.records->is_moving;
         r = claim_check_release(&facts, c->volid, here, err);
         if (r >= 0)
-                r = volume_use_check(c->core, c->storage, c->call.volname, err);
+                r = holds_find_here(c->core, c->volid, &holds) < 0 ? error_oom(err) : 0;
+        if (r >= 0)
+                r = volume_access_check_holds(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err);
         if (r >= 0)
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
         if (r >= 0 && lease_holds(&v.records->lease, here))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One round of a claim: take the storage's lock, look, decide, and pass the lock on to the one call that carries the
+ * One round of a claim: take the volume's lock, look, decide, and pass the lock on to the one call that carries the
  * decision out. A node never asks another one to change something while it holds the lock, because that one needs it.
  */
 #include "core/pve/claim-parts.h"
@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
-#include "core/storage/call-lock.h"
+#include "core/volume/lock.h"
 
 #define LOCK_WAIT_MIN_USEC (5 * USEC_PER_SEC)
 
@@ -29,7 +29,7 @@ int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_erro
         int r = node_check_quorum(c->core, NULL, err);
 
         if (r >= 0)
-                r = job_lock_storage(j, c->storage, wait_usec, &ret->lock, err);
+                r = job_lock_volume(j, c->volid, LOCK_VOLUME, wait_usec, &ret->lock, err);
         if (r >= 0)
                 r = job_read_records(j, c->volid, &ret->records, err);
         return r < 0 ? r : job_inventory_of_configs(j, &ret->configs, err);

@@ -42,11 +42,11 @@ static int claim_new(Core *core, const VolumeCall *call, const ClaimOptions *opt
         c->options.reclaim |= options->peer != NULL;
         c->options.peer = c->peer = options->peer ? strdup(options->peer) : NULL;
         c->call = (VolumeCall) { .op = call->op, .is_sync = call->is_sync };
-        c->call.storage = c->storage = strdup(call->storage);
+        c->call.storage = c->storage = strdup(volume_get_storage(core, call));
         c->call.user = c->user = strdup(call->user ?: "root@pam");
         if (!c->storage || !c->user || (options->peer && !c->peer) ||
             json_object_deep_copy(call->args, &c->call.args, NULL) < 0 ||
-            str_printf(&c->volid, "%s:%s", call->storage, call->volname) < 0)
+            str_printf(&c->volid, "%s:%s", c->storage, call->volname) < 0)
                 return -ENOMEM;
         c->call.volname = c->volid + strlen(c->storage) + 1;
         *ret = TAKE(c);
@@ -156,7 +156,7 @@ static bool is_concerned(const VolumeCall *call, const ClaimOptions *o)
 
 static int check(Core *core, const VolumeCall *call, const ClaimOptions *o, Claim **ret, struct storaged_error *err)
 {
-        const StorageConfig *s = core_find_usable(core, call->storage, err);
+        const StorageConfig *s = core_find_usable(core, volume_get_storage(core, call), err);
         struct storaged_volname name;
         int r = s ? volname_parse(s->type->naming, call->volname, &name, err) : err->code;
 

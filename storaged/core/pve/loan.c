@@ -66,31 +66,23 @@ static int save(Loan *l, const Guest *paused)
 static int check_lease(Loan *l)
 {
         const char *here = job_get_core(l->job)->node;
-        const Lease *lease;
         int r;
 
         free(TAKE(l->records));
         r = job_read_records(l->job, l->volid, &l->records, l->err);
         if (r < 0)
                 return r;
-        lease = &l->records->lease;
-        if (l->records->is_shared_disk || (lease_is_held(lease) && !lease_holds(lease, here)))
+        if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
-        if (lease_is_shared(lease) || l->records->ticket.state != TICKET_NONE || l->records->is_moving ||
-            (!l->is_borrower && claim_is_activator_running(lease, here)))
+        if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
+            (!l->is_borrower && claim_is_activator_running(&l->records->lease, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
         return 0;
 }
 
 static int lock(Loan *l)
 {
-        int r = job_lock_storage(l->job, l->storage, LOCK_WAIT_USEC, &l->lock, l->err);
-
-        r = r ?: job_lock_group(l->job, l->storage, &l->lock, LOCK_WAIT_USEC, l->err);
-        r = r ?: check_lease(l);
-        if (r >= 0 && volume_use_check(job_get_core(l->job), l->storage, l->volname, l->err) < 0)
-                return -EAGAIN;
-        return r;
+        return job_lock_volume(l->job, l->volid, LOCK_STORAGE, LOCK_WAIT_USEC, &l->lock, l->err) ?: check_lease(l);
 }
 
 static int act(Loan *l, const char *name, const char *paused_at, json_object **ret)

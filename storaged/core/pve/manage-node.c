@@ -13,7 +13,7 @@
 #include "core/guest/inventory.h"
 #include "core/pve/claim.h"
 #include "core/pve/manage.h"
-#include "core/storage/call-lock.h"
+#include "core/volume/lock.h"
 #include "core/volume/lease.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
@@ -172,14 +172,15 @@ static int is_left_active(Job *j, const Settle *s, const char *volname, struct s
 }
 
 /* 1 if it was deactivated. It is checked again under the lock, since a guest may be starting. */
-static int deactivate_leftover(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+static int deactivate_leftover(Job *j, const Settle *s, const char *volid, struct storaged_error *err)
 {
+        const char *volname = name_of(s, volid);
         ClusterLock *lock = NULL;
         int r = is_left_active(j, s, volname, err);
 
         if (r <= 0)
                 return r;
-        r = job_lock_storage(j, s->storage, LOCK_WAIT_USEC, &lock, err);
+        r = job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
                 r = is_left_active(j, s, volname, err);
         if (r > 0 && call(j, s, (VolumeCall) { .op = VOLUME_DEACTIVATE, .volname = volname, .lock = &lock }, NULL, NULL,
@@ -203,7 +204,7 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
 
                 if (!name_of(s, volid) || inventory_find_user(&s->guests, volid, NULL))
                         continue;
-                n = deactivate_leftover(j, s, name_of(s, volid), &why);
+                n = deactivate_leftover(j, s, volid, &why);
                 if (n > 0)
                         note(s, "done", "deactivated %s, which nobody uses", volid);
                 else if (n < 0)

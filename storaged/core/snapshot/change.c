@@ -43,7 +43,7 @@ Change *change_free(Change *c)
                 return NULL;
         CHANGE_EACH_DISK (d, c) {
                 layers_deinit(&d->layers);
-                (void) volume_use_end(d->hold);
+                (void) hold_free(d->hold);
         }
         (void) cluster_lock_release(c->lock);
         guest_deinit(&c->guest);
@@ -104,7 +104,7 @@ int change_hold(Core *core, Change *c, struct storaged_error *err)
         int r = 0;
 
         CHANGE_EACH_DISK (d, c)
-                r = r ?: volume_use_begin_hold(core, d->storage, d->volname, &d->hold, err);
+                r = r ?: volume_hold_snapshots(core, d->storage, d->volname, &d->hold, err);
         return r;
 }
 

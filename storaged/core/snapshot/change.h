@@ -9,6 +9,7 @@
 #include "core/snapshot/layers.h"
 #include "core/snapshot/snapshot.h"
 #include "core/storage/limit.h"
+#include "core/volume/hold.h"
 #include "core/volume/volume.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
@@ -18,7 +19,7 @@ typedef struct ChangeDisk {
         char *device; /* its name for the guest's agent; NULL: no running guest has it */
         /* Not in the journal: */
         Layers layers;
-        VolumeUse *hold;
+        VolumeHold *hold;
 } ChangeDisk;
 
 typedef struct Change {

@@ -10,7 +10,7 @@
 
 #include <sys/param.h>
 
-#include "core/storage/call-lock.h"
+#include "core/volume/lock.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
 #define POLL_MAX_USEC (500 * USEC_PER_MSEC)
@@ -86,13 +86,15 @@ static int follow(Commit *m, json_object **job)
         }
 }
 
-/* The storage's lock comes first, so that the guest does not wait for it. */
+/* The lock comes first, so that the guest does not wait for it. */
 static int pivot(Commit *m)
 {
         Change *c = m->change;
-        int r = keep_speed(m, m->first_pass = 1)
-                        ?: job_lock_storage(m->job, m->disk->storage, LOCK_WAIT_USEC, &c->lock, m->err);
+        AUTO(freep) char *volid = NULL;
+        int r = str_printf(&volid, "%s:%s", m->disk->storage, m->disk->volname) < 0 ? error_oom(m->err) : 0;
 
+        r = r ?: keep_speed(m, m->first_pass = 1);
+        r = r ?: job_lock_volume(m->job, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &c->lock, m->err);
         r = r ?: change_pause(m->job, c, m->err);
         return r ?: change_ask(m->job, c, m->disk, "pivot", TEXTS("base", m->base->link), NULL, m->err);
 }

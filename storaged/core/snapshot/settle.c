@@ -129,7 +129,7 @@ static void restart_removal(Job *j, Change *c)
             str_printf(&volid, "%s:%s", d->storage, d->volname) < 0)
                 return;
         request.volid = volid;
-        d->hold = volume_use_end(d->hold);
+        d->hold = hold_free(d->hold);
         snapshot_start(job_get_core(j), &request, on_restarted, NULL);
 }
 

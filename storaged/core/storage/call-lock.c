@@ -34,12 +34,19 @@ static void on_group_lock(void *userdata, ClusterLock *lock, const struct storag
 
 static int ask_for_group(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
 {
-        int r = group_lock_acquire(c, storage, l->lock, WAIT_USEC, on_group_lock, l);
+        AUTO(freep) char *name = NULL;
+        ClusterLock *second = NULL;
+        int r = group_name_lock(c, storage, "", &name);
 
+        if (name)
+                r = cluster_lock_acquire(c->locks, name, false, storage, now_usec() + WAIT_USEC, on_group_lock, l,
+                                         &second);
+        if (second)
+                cluster_lock_couple(l->lock, second);
         if (r < 0)
                 return error_set(err, r, "storage '%s': can't wait for its lock: %s", storage, strerror(-r));
         l->is_group_asked = true;
-        l->is_held = r == 0;
+        l->is_held = !second;
         return 0;
 }
 
@@ -96,33 +103,4 @@ int job_lock_storage(Job *j, const char *storage, uint64_t wait_usec, ClusterLoc
         if (str_printf(&name, "storage-%s", storage) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", storage);
         return job_lock(j, name, !s || !s->is_shared, wait_usec, ret, err);
-}
-
-static void on_job_group_lock(void *call, ClusterLock *lock, const struct storaged_error *err)
-{
-        (void) lock;
-        job_call_done(call, NULL, err);
-}
-
-static enum job_stop release_both(void *data, bool is_end)
-{
-        ClusterLock **held = data;
-
-        (void) is_end;
-        *held = cluster_lock_release(*held);
-        return JOB_STOP_OVER;
-}
-
-int job_lock_group(Job *j, const char *storage, ClusterLock **held, uint64_t wait_usec, struct storaged_error *err)
-{
-        JobCall *call = job_call_new(j, err, "waiting for the volume group of storage '%s'", storage);
-        int r = call ? group_lock_acquire(job_get_core(j), storage, *held, wait_usec, on_job_group_lock, call) : 0;
-
-        if (!call)
-                return err->code;
-        if (r < 0)
-                job_call_fail(call, r, "storage '%s': can't wait for its lock: %s", storage, strerror(-r));
-        else if (r == 0)
-                job_call_done(call, NULL, NULL);
-        return job_call_wait(call, release_both, held, NULL, err);
 }

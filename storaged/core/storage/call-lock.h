@@ -16,7 +16,7 @@
 typedef struct CallLock {
         ClusterLock *lock; /* held, or to be waited for */
         bool is_held;
-        bool is_group_asked; /* group_lock_acquire() */
+        bool is_group_asked; /* group_name_lock() */
         struct storaged_error failure;
 } CallLock;
 
@@ -28,5 +28,3 @@ void call_lock_deinit(CallLock *l);
 
 /* For jobs: the same lock. Release it with cluster_lock_release(). */
 int job_lock_storage(Job *j, const char *storage, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err);
-/* Then, to change its volume group: group_lock_acquire(). If the job has to end meanwhile, *held is released. */
-int job_lock_group(Job *j, const char *storage, ClusterLock **held, uint64_t wait_usec, struct storaged_error *err);

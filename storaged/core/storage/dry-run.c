@@ -67,14 +67,6 @@ static void check_members(const Core *c, const DryRun *t, const char *list)
                 }
 }
 
-static bool have_common_node(const StorageConfig *a, const StorageConfig *b)
-{
-        for (size_t i = 0; i < a->nodes.n; i++)
-                if (strlist_has(&b->nodes, a->nodes.items[i]))
-                        return true;
-        return a->nodes.n == 0 || b->nodes.n == 0;
-}
-
 /* Repeated and trailing slashes don't count. Both may be NULL. */
 static bool is_same_name(const char *a, const char *b)
 {
@@ -91,16 +83,13 @@ static bool is_same_name(const char *a, const char *b)
         return true;
 }
 
-/*
- * Another storage with the same content and the same values for `keys`. Each volume would have two ids, and a lease
- * under one does not protect the other.
- */
+/* Another storage with the same content and the same values for `keys`. Each volume would be listed twice. */
 static const StorageConfig *find_twin(const DryRun *t, const char *const *keys)
 {
         for (size_t i = 0; i < t->after->n_storages; i++) {
                 const StorageConfig *other = t->after->storages[i];
                 bool is_twin = other != t->storage && (other->contents & t->storage->contents) &&
-                               have_common_node(other, t->storage);
+                               storage_has_common_node(other, t->storage);
 
                 for (const char *const *key = keys; is_twin && *key; key++)
                         is_twin = is_same_name(storage_config_get(other, *key), storage_config_get(t->storage, *key));

@@ -144,76 +144,59 @@ const Duty group_duty = { .wake_on = DUTY_ON_CONFIG, .on_event = on_config };
 
 /* --- several storages on one group */
 
-static bool are_siblings(const Core *c, const StorageConfig *a, const StorageConfig *b)
+bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b)
 {
-        AUTO(vg_record_deinit) VgRecord x = { 0 };
-        AUTO(vg_record_deinit) VgRecord y = { 0 };
+        AUTO(vg_record_deinit) VgRecord x = { 0 }, y = { 0 };
 
-        if (a == b || (!a->is_shared && !b->is_shared) ||
-            !str_eq(storage_get_volume_group(a), storage_get_volume_group(b)))
-                return false;
+        if (!str_eq(storage_get_volume_group(a), storage_get_volume_group(b)))
+                return true;
         group_read_record(c, a, &x);
         group_read_record(c, b, &y);
-        return !x.has_locks && (!vg_record_exists(&x) || !vg_record_exists(&y) || str_eq(x.uuid, y.uuid));
+        return vg_record_exists(&x) && vg_record_exists(&y) && !str_eq(x.uuid, y.uuid);
 }
 
-int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret)
+/* Whether the group has no lock manager, and another storage, and one of the two is shared. */
+static bool needs_lock(const Core *c, const StorageConfig *s)
 {
-        for (size_t i = 0, n = storage_get_volume_group(s) ? c->config->n_storages : 0; i < n; i++)
-                if (are_siblings(c, s, c->config->storages[i]) && strlist_adds(ret, c->config->storages[i]->id) < 0)
-                        return -ENOMEM;
-        return 0;
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *other = c->config->storages[i];
+
+                if (other != s && (s->is_shared || other->is_shared) && !group_differs(c, s, other)) {
+                        group_read_record(c, s, &record);
+                        return !record.has_locks;
+                }
+        }
+        return false;
 }
 
 /* Two objects whose names differ only in what a lock's name can't contain share the lock, which is harmless. */
-static int acquire_second(Core *c, const char *kind, const char *object, const char *storage, ClusterLock *held,
-                          uint64_t wait_usec, cluster_lock_fn fn, void *userdata)
+static int name_lock(const char *kind, const char *object, char **ret)
 {
-        AUTO(freep) char *name = NULL;
-        ClusterLock *lock = NULL;
-        int r;
-
-        if (str_printf(&name, "storaged-%s-%.100s", kind, object) < 0)
+        if (str_printf(ret, "storaged-%s-%.100s", kind, object) < 0)
                 return -ENOMEM;
-        for (char *p = name; *p; p++)
+        for (char *p = *ret; *p; p++)
                 if (!isalnum((unsigned char) *p) && !strchr("._-", *p))
                         *p = '_';
-        r = cluster_lock_acquire(c->locks, name, false, storage, now_usec() + wait_usec, fn, userdata, &lock);
-        if (r < 0)
-                return r;
-        cluster_lock_couple(held, lock);
-        return 1;
+        return 0;
 }
 
-int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
-                       void *userdata)
-{
-        const StorageConfig *s = config_find(c->config, storage);
-        AUTO(strlist_deinit) StrList siblings = STRLIST_INIT;
-        int r = group_list_siblings(c, s, &siblings);
-
-        if (r < 0 || siblings.n == 0)
-                return r;
-        return acquire_second(c, "vg", storage_get_volume_group(s), storage, held, wait_usec, fn, userdata);
-}
-
-int group_lock_acquire_lun(Core *c, const char *storage, const char *volname, ClusterLock *held, uint64_t wait_usec,
-                           cluster_lock_fn fn, void *userdata)
+int group_name_lock(const Core *c, const char *storage, const char *volname, char **ret)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(c->config, storage);
         AUTO(freep) char *volid = NULL;
         char wwid[WWID_SIZE];
-        const char *name;
 
-        if (!storage_has_whole_luns(s) || !s->is_shared)
+        if (storage_get_volume_group(s))
+                return needs_lock(c, s) ? name_lock("vg", storage_get_volume_group(s), ret) : 0;
+        if (!*volname || !storage_has_whole_luns(s) || !s->is_shared)
                 return 0;
         if (str_printf(&volid, "%s:%s", storage, volname) < 0)
                 return -ENOMEM;
-        name = wwid_in_volid(volid);
-        if (wwid_read(name, wwid, &ignored) == 0)
-                name = wwid;
-        return acquire_second(c, "lun", name, storage, held, wait_usec, fn, userdata);
+        return name_lock("lun", wwid_read(wwid_in_volid(volid), wwid, &ignored) == 0 ? wwid : wwid_in_volid(volid),
+                         ret);
 }
 
 /* --- active volumes */

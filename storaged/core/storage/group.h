@@ -16,17 +16,13 @@ void job_group_forget(Job *j, const char *storage);
 /* Removes the records of storages that are no longer defined. */
 extern const Duty group_duty;
 
-/* Appends the ids of the other storages on its group, if that has no locks and one of them is shared. 0 or -ENOMEM. */
-int group_list_siblings(const Core *c, const StorageConfig *s, StrList *ret);
+/* Whether the names or the UUIDs of their groups show that those are two. */
+bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b);
 /*
- * Storages with siblings need one more lock, as each one's own lock excludes only Proxmox VE and itself. 0: this one
- * doesn't. 1: it was requested and coupled to `held`, the storage's lock, and `fn` is called unless that is released.
+ * A storage's lock excludes only Proxmox VE and that storage. So a group that has several storages needs a second lock,
+ * and so does a whole LUN, which other storages may offer too. *ret stays NULL if there is none. `volname` may be "".
  */
-int group_lock_acquire(Core *c, const char *storage, ClusterLock *held, uint64_t wait_usec, cluster_lock_fn fn,
-                       void *userdata);
-/* The same, to activate a whole LUN, which other storages may offer too. */
-int group_lock_acquire_lun(Core *c, const char *storage, const char *volname, ClusterLock *held, uint64_t wait_usec,
-                           cluster_lock_fn fn, void *userdata);
+int group_name_lock(const Core *c, const char *storage, const char *volname, char **ret);
 
 /*
  * Asks these nodes (NULL ends) what is active of a group. Each answer is an error, or {"active": [{"lv", "open",

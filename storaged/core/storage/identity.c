@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/random.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -133,4 +134,19 @@ char *identity_section(const StorageConfig *s)
         text = strbuf_take(&b);
         strbuf_deinit(&b);
         return text;
+}
+
+void identity_make_mark(char ret[static IDENTITY_MARK_SIZE])
+{
+        uint8_t bytes[16];
+
+        if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t) sizeof(bytes)) {
+                uint64_t now =
+                        clock_usec(CLOCK_REALTIME); /* can't happen for 16 bytes, but would still give a unique name */
+
+                for (size_t i = 0; i < sizeof(bytes); i++)
+                        bytes[i] = (uint8_t) (now >> (i % 8 * 8));
+        }
+        for (size_t i = 0; i < sizeof(bytes); i++)
+                (void) snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
 }

@@ -3,6 +3,8 @@
 /* Which storage this node reaches under a name: the plugin's `identify`, in a worker. */
 #include "core/core.h"
 
+#define IDENTITY_MARK_SIZE 33
+
 typedef struct IdentityCall {
         const char *storage;
         const char *text; /* the section of storage.cfg that defines it; NULL: this node's storage.cfg does */
@@ -12,6 +14,8 @@ typedef struct IdentityCall {
         bool is_undone;   /* for "remove": the storage was not accepted, so deactivate it again */
 } IdentityCall;
 
+/* A new name for a mark. */
+void identity_make_mark(char ret[static IDENTITY_MARK_SIZE]);
 /* Reply: {"kind", "id", "detail", "mark"}. Copies everything; fn is called once, maybe before this returns. */
 void identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata);
 /*

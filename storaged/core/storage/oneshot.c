@@ -279,6 +279,7 @@ int job_storage(Job *j, const StorageConfig *s, const StorageCall *call, json_ob
                 return err->code;
         ours.done = job_call_on_body;
         ours.userdata = wait;
+        wait->place = call->userdata;
         if (storage_submit(job_get_core(j), s, &ours, &why) < 0)
                 job_call_done(wait, NULL, &why);
         return job_call_wait(wait, NULL, NULL, ret, err);

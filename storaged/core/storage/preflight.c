@@ -14,7 +14,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/random.h>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -30,7 +29,7 @@
 typedef struct Preflight {
         char *storage, *section; /* section: NULL for one that is in storage.cfg */
         bool is_probed;          /* its type: the others activate a new one before it is published */
-        char mark[33];
+        char mark[IDENTITY_MARK_SIZE];
         char reference[256]; /* "": no node is online */
         StrList others;
         json_object *rows, *expected; /* expected: what the reference said */
@@ -258,21 +257,6 @@ static void run(Job *j, Preflight *p)
 
 /* --- which nodes */
 
-static void make_mark(char ret[static 33])
-{
-        uint8_t bytes[16];
-
-        if (getrandom(bytes, sizeof(bytes), 0) != (ssize_t) sizeof(bytes)) {
-                uint64_t now =
-                        clock_usec(CLOCK_REALTIME); /* can't happen for 16 bytes, but would still give a unique name */
-
-                for (size_t i = 0; i < sizeof(bytes); i++)
-                        bytes[i] = (uint8_t) (now >> (i % 8 * 8));
-        }
-        for (size_t i = 0; i < sizeof(bytes); i++)
-                (void) snprintf(ret + 2 * i, 3, "%02x", bytes[i]);
-}
-
 static int choose_nodes(Preflight *p, const Core *c, const StorageConfig *s)
 {
         size_t n = 0;
@@ -303,7 +287,7 @@ int job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret
         p.section = is_new ? identity_section(s) : NULL;
         p.is_probed = s->type && s->type->is_probed;
         p.rows = json_object_new_array();
-        make_mark(p.mark);
+        identity_make_mark(p.mark);
         if (!p.storage || (is_new && !p.section) || !p.rows || choose_nodes(&p, c, s) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", s->id);
         if (preflight_is_needed(c, s) && p.reference[0])

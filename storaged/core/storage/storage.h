@@ -98,7 +98,7 @@ int oneshot_run(Core *c, const Type *type, const StorageConfig *s, const Storage
                 struct storaged_error *err);
 /* Asks the worker to stop, then kills it; `done` is called with -ECANCELED. */
 void oneshot_cancel(OneShot *o);
-/* Waits for a call in the storage's own worker. The callbacks in `call` are unused. */
+/* Waits for a call in the storage's own worker. Of its callbacks only `ask` is used, as in job_worker(). */
 int job_storage(Job *j, const StorageConfig *s, const StorageCall *call, json_object **ret, struct storaged_error *err);
 /*
  * Waits for one call in a worker of its own; `s` NULL: only the plugin is loaded. `done` and `log` of the call are

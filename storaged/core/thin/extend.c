@@ -14,9 +14,9 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
-#include "core/guest/records.h"
+#include "core/volume/access.h"
+#include "core/volume/lock.h"
 #include "core/storage/action.h"
-#include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "base/clock.h"
 #include "wire/json-rows.h"
@@ -138,8 +138,7 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
         return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
 }
 
-/* -ENOLCK: a guest's volume has no lease under this storage's id, so we can't know who else has it. */
-static int extend_under_lock(Job *j, Extension *e, const char *storage, struct storaged_error *err)
+static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
 {
         const ThinCall *call = e->call;
         const char *here = job_get_core(j)->node;
@@ -147,17 +146,13 @@ static int extend_under_lock(Job *j, Extension *e, const char *storage, struct s
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO(freep) char *volid = NULL;
-        int r = str_printf(&volid, "%s:%s", storage, call->volname) < 0 ? error_oom(err) : 0;
+        int r = str_printf(&volid, "%s:%s", call->storage, call->volname) < 0 ? error_oom(err) : 0;
 
-        r = r ?: job_lock_storage(j, storage, wait_usec, &lock, err);
-        r = r ?: job_lock_group(j, storage, &lock, wait_usec, err);
-        r = r ?: job_read_records(j, volid, &v, err);
+        r = r ?: job_lock_volume(j, volid, LOCK_STORAGE, wait_usec, &lock, err);
+        r = r ?: job_read_lease(j, volid, &v, err);
+        r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);
         if (r < 0)
                 return r;
-        if (!lease_is_held(&v->lease) && !v->is_local && call->is_for_guest)
-                return error_set(err, -ENOLCK, "this node has no lease of volume '%s': run `pvesm activate`", volid);
-        if (lease_is_held(&v->lease) && !lease_holds(&v->lease, here))
-                return lease_refuse(&v->lease, err);
         /* The target can't check our lock, and nothing else would protect the group's metadata. */
         if (!call->has_locks && lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))
                 return error_set(err, -EBUSY, "volume '%s' is being migrated, and its group has no lock manager",
@@ -173,25 +168,6 @@ static int extend_under_lock(Job *j, Extension *e, const char *storage, struct s
         return r;
 }
 
-/* The guest may know the volume by another storage on the same group. */
-static int extend_under_other_lock(Job *j, Extension *e, struct storaged_error *err)
-{
-        const Config *config = job_get_core(j)->config;
-        const StorageConfig *own = config_find(config, e->call->storage);
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int r = -ENOLCK;
-
-        for (size_t i = 0; own && i < config->n_storages; i++) {
-                const StorageConfig *s = config->storages[i];
-
-                if (s != own && s->is_shared && storage_overlaps(own, s) && strlist_adds(&ids, s->id) < 0)
-                        return error_oom(err);
-        }
-        for (size_t i = 0; r == -ENOLCK && i < ids.n; i++)
-                r = extend_under_lock(j, e, ids.items[i], err);
-        return r;
-}
-
 int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -199,9 +175,7 @@ int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret,
         int r = call->has_locks ? membership_check_quorum(c->members, err) ?: extend_on(j, &e, c->node, err) : -EUSERS;
 
         if (r == -EUSERS)
-                r = extend_under_lock(j, &e, call->storage, err);
-        if (r == -ENOLCK)
-                r = extend_under_other_lock(j, &e, err);
+                r = extend_under_lock(j, &e, err);
         if (r < 0)
                 return r;
         storage_touch(c, call->storage);

@@ -1,31 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Activation of volumes and their migration between nodes: leases and tickets around the plugin's calls. */
-#include "core/volume/ticket.h"
+/* Activation, hand-over and takeover: leases and tickets around the plugin's calls. For this room only. */
 #include "core/volume/volume-job.h"
 
-typedef struct Activation Activation;
+/* Carries out a VolumeJob with OP_LEASED, which has its lock and its records. */
+int activation_run(Job *j, void *request, json_object **ret, struct storaged_error *err);
 
-/* Takes over a job (VOLUME_ACTIVATE, _DEACTIVATE, _HOLDERS, _HANDOVER) and ends it. */
-void activation_begin(VolumeJob *j);
-Activation *activation_free(Activation *a);
+/* A call in the storage's worker, which needs as much of the storage as `as` does. Takes `args`. */
+int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, json_object *args, json_object **ret,
+                    struct storaged_error *err);
+/* Has the plugin activate the volume in that mode, or (NULL) deactivate it. */
+int activation_set_mode(Job *j, VolumeJob *v, const char *mode, struct storaged_error *err);
+/* Enters the lease as that step says, and activates the volume. If that surely fails, the old lease is restored. */
+int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err);
+/* Leaves the lease, if this node holds it. */
+int activation_leave(Job *j, VolumeJob *v, struct storaged_error *err);
 
-/* Calls `then`, or ends the job with -EBUSY if another node holds the volume or it is being migrated. */
-void activation_check_writer(VolumeJob *j, void (*then)(VolumeJob *j));
-/* Under the lock: takes a free lease for a merge, and returns it. */
-void activation_borrow(VolumeJob *j, void (*then)(VolumeJob *j));
-void activation_give_back(VolumeJob *j, void (*then)(VolumeJob *j));
-/* The volume no longer exists under this name: removes its lease if this node holds it, and calls `then`. */
-void activation_forget(VolumeJob *j, void (*then)(VolumeJob *j));
-
-/* The records of a shared volume, read without its storage's lock: they may be outdated. */
-typedef struct VolumeRecords {
-        char volid[VOLID_MAX];
-        Lease lease;
-        Ticket ticket;
-} VolumeRecords;
-
-/* May be called by a thread. */
-int volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, struct storaged_error *err);
-/* What this node has to do for a volume with a ticket, apart from its expiry. */
-enum ticket_step activation_look(Core *c, const VolumeRecords *records);
+/* handover.c: the steps of VOLUME_HANDOVER. */
+int handover_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error *err);
+/* takeover.c: takes the lease from holders that are gone, and activates the volume exclusively. */
+int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err);

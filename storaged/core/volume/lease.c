@@ -2,7 +2,7 @@
 /*
  * Leases. The record says which nodes may have a volume active. It is written before a node activates the volume, and
  * changed after a node has deactivated it: a crash in between leaves one holder too many in the record, never one too
- * few. Each change replaces one file atomically, under the storage's cluster lock.
+ * few. Each change replaces one file atomically, under the volume's lock.
  */
 #include "core/volume/lease.h"
 
@@ -90,21 +90,17 @@ int lease_merge(Lease *l, const Lease *other, uint64_t generation)
         return 0;
 }
 
-int lease_take_over(Lease *l, const char *node, const StrList *dead, uint64_t at_usec, struct storaged_error *err)
+int lease_check_dead(const Lease *l, const char *node, const StrList *dead, struct storaged_error *err)
 {
         const char *const holders[] = { l->node, l->partner };
-        AUTO(freep) char *volume = strdup(l->volume);
 
-        if (!volume)
-                return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < 2; i++)
                 if (holders[i][0] && strcmp(holders[i], node) != 0 && !strlist_has(dead, holders[i]))
                         return error_set_param(
                                 err, -EBUSY, "dead-node",
                                 "volume '%s' is held by node '%s', which is not among the nodes given as "
                                 "dead: it was not taken over",
-                                volume, holders[i]);
-        lease_take(l, volume, node, at_usec);
+                                l->volume, holders[i]);
         return 0;
 }
 
@@ -142,8 +138,8 @@ int lease_refuse(const Lease *l, struct storaged_error *err)
 
         if (l->is_split)
                 return error_set_param(err, -EBUSY, "volume",
-                                       "volume '%s' is active on both node '%s' and node '%s', with and without its "
-                                       "template in the id: stop using it on one of them, and deactivate it there",
+                                       "volume '%s' is active on both node '%s' and node '%s', under two of its "
+                                       "ids: stop using it on one of them, and deactivate it there",
                                        l->volume, l->node, l->partner);
         if (localtime_r(&since, &tm))
                 (void) strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
@@ -402,7 +398,7 @@ int lease_store(const char *path, const Lease *l, const char *here, const Fence 
                      : 0;
 }
 
-int lease_add_holder(json_object *rows, const Lease *l, const char *node)
+static int add_holder(json_object *rows, const Lease *l, const char *node)
 {
         AUTO_JSON *o = json_object_new_object();
         int r = json_add_string(o, "node", node);
@@ -414,4 +410,11 @@ int lease_add_holder(json_object *rows, const Lease *l, const char *node)
         if (r >= 0)
                 r = json_add_uint(o, "since", l->since);
         return r < 0 ? r : json_object_array_add(rows, TAKE(o));
+}
+
+int lease_add_holders(json_object *rows, const Lease *l)
+{
+        int r = lease_is_held(l) ? add_holder(rows, l, l->node) : 0;
+
+        return r >= 0 && lease_is_shared(l) ? add_holder(rows, l, l->partner) : r;
 }

@@ -33,8 +33,8 @@ typedef struct Lease {
         uint64_t generation;             /* new for each owner that did not get it by a migration */
         uint32_t pid;                    /* the process on `node` that activated it last; or 0 */
         char started[LEASE_STARTED_MAX]; /* tells that process from a later one (host/guest-process.h) */
-        bool is_split; /* no migration: 0.2.0 gave node and partner a lease each, under the two ids of a linked clone */
-        bool is_unsynced; /* one of its two files is missing, or of another generation (alias.h) */
+        bool is_split;    /* no migration: an earlier release gave node and partner a lease each, under two ids */
+        bool is_unsynced; /* one of its files is missing, or of another generation (alias.h) */
 } Lease;
 
 #define LEASE_INIT (Lease){ 0 }
@@ -58,8 +58,8 @@ int lease_join(Lease *l, const char *partner);
  * was completed. False: the node does not hold the lease.
  */
 bool lease_leave(Lease *l, const char *node);
-/* `node` takes it over. -EBUSY: another holder is not in `dead`. */
-int lease_take_over(Lease *l, const char *node, const StrList *dead, uint64_t now_usec, struct storaged_error *err);
+/* Before `node` takes it over. -EBUSY: another holder is not in `dead`. */
+int lease_check_dead(const Lease *l, const char *node, const StrList *dead, struct storaged_error *err);
 /* Adds a second lease of the same volume; `generation` is that of its ticket, or 0. -EBUSY: over two holders. */
 int lease_merge(Lease *l, const Lease *other, uint64_t generation);
 /* What the node is to the storage; "": not known, or it is not a holder. */
@@ -89,5 +89,5 @@ int lease_store(const char *path, const Lease *l, const char *here, const Fence 
 
 /* A short text, such as a node's name. -EBADMSG: it is missing though required, empty, or too long. */
 int record_get_text(json_object *o, const char *key, bool is_required, char *ret, size_t size);
-/* Appends the row that the API shows for this holder. */
-int lease_add_holder(json_object *rows, const Lease *l, const char *node);
+/* Appends the rows that the API shows for its holders. */
+int lease_add_holders(json_object *rows, const Lease *l);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where marks are kept, and what they forbid. core/move writes them. */
+/* Where marks are kept. core/move writes them, and access.c says what they forbid. */
 #include "core/volume/mark.h"
 
 #include <assert.h>
@@ -68,20 +68,7 @@ bool mark_is_stale(const Mark *m, int64_t ctime)
         return m->has_identity && m->identity != ctime;
 }
 
-int mark_check(const Mark *m, const Lease *l, const char *here, enum mark_purpose purpose, struct storaged_error *err)
+const char *mark_state_to_string(enum mark_state state)
 {
-        if (m->state == MARK_NONE || (m->state == MARK_MOVED && purpose == MARK_TO_CHANGE))
-                return 0;
-        if (m->state == MARK_MOVED)
-                return error_set(err, -EBUSY,
-                                 "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
-                                 "to use the old data",
-                                 m->volume, m->to ?: "?");
-        /* The node that was moving it has failed, and the guest starts elsewhere. Without the lease it can't switch. */
-        if (m->state == MARK_MOVING && lease_is_held(l) && !str_eq(here, m->node) &&
-            (purpose == MARK_TO_TAKE_OVER || !lease_holds(l, m->node)))
-                return 0;
-        return error_set(err, -EBUSY,
-                         "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
-                         m->volume, m->node, m->state == MARK_UNKNOWN ? "unknown state" : states[m->state]);
+        return state == MARK_UNKNOWN ? "unknown state" : states[state];
 }

@@ -27,8 +27,6 @@ typedef struct Mark {
         int64_t copy_identity; /* the ctime of a template's copy; 0: unknown */
 } Mark;
 
-enum mark_purpose { MARK_TO_USE, MARK_TO_TAKE_OVER, MARK_TO_CHANGE };
-
 static inline enum record_kind mark_get_kind(bool is_local)
 {
         return is_local ? RECORD_LOCAL_MARK : RECORD_MARK;
@@ -46,5 +44,4 @@ int mark_path(const Paths *p, const char *volid, bool is_local, char **ret);
 int mark_load(const char *path, Mark *ret, struct storaged_error *err);
 /* Whether an old volume with this ctime has changed. Other tools may have deleted it and reused its name. */
 bool mark_is_stale(const Mark *m, int64_t ctime);
-/* -EBUSY if the mark forbids this on node `here`. */
-int mark_check(const Mark *m, const Lease *l, const char *here, enum mark_purpose purpose, struct storaged_error *err);
+const char *mark_state_to_string(enum mark_state state);

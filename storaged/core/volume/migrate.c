@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Migration of a guest's disks, one after another: each is a VOLUME_HANDOVER under its storage's lock (see
- * activation.c), so whatever happens to the next one, this one is complete or will be completed by the recovery. That
+ * Migration of a guest's disks, one after another: each is a VOLUME_HANDOVER under the volume's lock (see
+ * handover.c), so whatever happens to the next one, this one is complete or will be completed by the recovery. That
  * does the same for all volumes whose tickets ask something of this node.
  */
 #include "core/volume/migrate.h"
@@ -21,7 +21,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/job/record.h"
-#include "core/volume/activation.h"
+#include "core/volume/records.h"
 #include "core/config/guest-files.h"
 #include "core/volume/volume.h"
 #include "wire/guestconf.h"
@@ -76,35 +76,18 @@ static int hand_over(Job *j, const Migration *m, const char *step, const char *v
         return job_volume(j, &call, ret, err);
 }
 
-typedef struct Awaited {
-        const char *volid;
-        bool is_decided;
-} Awaited;
-
 /* A ticket that can't be read is reported by whatever comes next. */
-static int read_state(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL;
-        Ticket t = TICKET_INIT;
-        Awaited *a = data;
-        int r = ticket_path(&c->paths, a->volid, &path);
-
-        (void) err;
-        a->is_decided = r >= 0 && ticket_load(path, a->volid, &t, NULL) >= 0 &&
-                        (t.state == TICKET_COMMITTING || t.state == TICKET_ABORTING);
-        return 0;
-}
-
 int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err)
 {
         uint64_t end_usec = now_usec() + usec;
-        Awaited a = { .volid = volid };
 
         for (;;) {
-                int r = job_aside(j, read_state, &a, err);
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_lease(j, volid, &v, &ignored);
 
-                if (r < 0 || !a.is_decided)
-                        return r;
+                if (r < 0 || v->ticket.state == TICKET_NONE || v->ticket.state == TICKET_PREPARED)
+                        return 0;
                 if (now_usec() >= end_usec)
                         return MIGRATE_E_UNSETTLED;
                 r = job_sleep(j, AWAIT_PAUSE_USEC, err);
@@ -265,30 +248,35 @@ void recovery_set_watcher(Recovery *r, recovery_watch_fn fn)
         r->watch_arrival = fn;
 }
 
-typedef struct Tickets {
-        VolumeRecords *items; /* those that can be read */
-        size_t n, n_all;
-} Tickets;
+typedef VEC(VolumeRecords *) Tickets;
 
 static void tickets_deinit(Tickets *t)
 {
-        free(t->items);
+        VEC_EACH (records, t)
+                free(*records);
+        VEC_DEINIT(t);
 }
 
-/* Without the locks: this is cheap, and each hand-over reads its records again under its storage's lock. */
-static int read_tickets(Core *c, void *data, struct storaged_error *err)
+static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        Tickets *t = data;
-        int r = ticket_list(&c->paths, &all);
+        (void) err;
+        return ticket_list(&c->paths, volumes);
+}
 
-        if (r < 0)
-                return r;
-        t->n_all = all.n;
-        t->items = calloc(all.n + 1, sizeof(*t->items));
-        for (size_t i = 0; t->items && i < all.n; i++)
-                t->n += volume_records_load(&c->paths, all.items[i], &t->items[t->n], err) >= 0;
-        return t->items ? 0 : -ENOMEM;
+/* Those that can be read; each hand-over reads its records again under the lock. False: there surely is no ticket. */
+static bool read_tickets(Job *j, Tickets *ret)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        int r = job_aside(j, list_tickets, &all, &ignored);
+
+        for (size_t i = 0; i < all.n; i++) {
+                VolumeRecords *records = NULL;
+
+                if (job_read_lease(j, all.items[i], &records, &ignored) >= 0 && VEC_PUSH(ret, records) < 0)
+                        free(records);
+        }
+        return r < 0 || all.n > 0;
 }
 
 static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, struct storaged_error *err)
@@ -303,7 +291,7 @@ static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, 
                 if (n < 0 || (guest != TICKET_GUEST_MIGRATING && now_s < records->ticket.expires))
                         return n;
                 m.guest = &guest;
-        } else if (activation_look(r->core, records) == TICKET_WAIT) {
+        } else if (ticket_next(&records->ticket, &records->lease, r->core->node, NULL, 0) == TICKET_WAIT) {
                 return 0;
         }
         return hand_over(j, &m, m.step, records->volid, NULL, err);
@@ -315,18 +303,18 @@ static int recover(Job *j, void *data, struct storaged_error *err)
         AUTO(tickets_deinit) Tickets tickets = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         Recovery *r = job_get_core(j)->recovery;
-        bool has_tickets = job_aside(j, read_tickets, &tickets, &why) < 0 || tickets.n_all > 0;
+        bool has_tickets = read_tickets(j, &tickets);
 
         (void) data;
         for (size_t i = 0; r->watch_arrival && i < tickets.n; i++) {
-                const Ticket *t = &tickets.items[i].ticket;
+                const Ticket *t = &tickets.items[i]->ticket;
 
-                if (ticket_is_for(t, &tickets.items[i].lease) && t->state != TICKET_COMMITTING &&
+                if (ticket_is_for(t, &tickets.items[i]->lease) && t->state != TICKET_COMMITTING &&
                     str_eq(t->target, r->core->node))
                         r->watch_arrival(r->core, t);
         }
         for (size_t i = 0; i < tickets.n; i++) {
-                if (recover_one(j, r, &tickets.items[i], &why) >= 0)
+                if (recover_one(j, r, tickets.items[i], &why) >= 0)
                         continue;
                 if (why.code == -ECANCELED || err->code == 0)
                         *err = why;

@@ -33,7 +33,7 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
 
 #define MIGRATE_SETTLE_USEC (3 * USEC_PER_SEC) /* on pmxcfs the other node needs up to a second */
 enum { MIGRATE_E_UNSETTLED = 1 };
-/* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the storage's lock. */
+/* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the volume's lock. */
 int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err);
 
 /* Does what tickets ask of this node: at the start, when they change, and every second while there are some. */

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * A shared disk is a volume that guests on several nodes use at once, on purpose, such as for a cluster file system. It
- * takes no lease and needs no ticket. A record in the cluster directory says so; it changes under the storage's lock.
+ * takes no lease and needs no ticket. A record in the cluster directory says so; it changes under the volume's lock.
  */
 #include "core/volume/lease.h"
 

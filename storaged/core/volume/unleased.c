@@ -28,88 +28,96 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
         return !record.has_locks;
 }
 
-/* --- before the first lease */
+/* --- before a lease or a change */
 
-typedef struct Check {
-        const VolumeJob *request; /* it waits for the check */
-        json_object *fenced;
-        bool is_forced;
-        char vg[128];
-} Check;
-
-static int list_others(const Check *k, const StorageConfig *s, StrList *ret)
+/*
+ * Has the other nodes that are online remove their devices of the volume, unless `fenced` shows them as cut off.
+ * Each answer may be an error.
+ */
+static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_object *fenced, Answers *ret,
+                         struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        const Core *c = k->request->core;
-        int r = sharing_list_nodes(c, s, &all);
+        JobAction a = { type, "forget", .storage = v->storage, .args = { { "volume", v->volname } } };
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT, nodes = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const StorageConfig *s = core_find_usable(v->core, v->storage, err);
+        int r;
 
+        if (!s)
+                return err->code;
+        r = sharing_list_nodes(v->core, s, &all);
         for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if (!str_eq(all.items[i], c->node) &&
-                    !json_get_bool(fenced_get_row(k->fenced, all.items[i], s->id), "fenced", false))
-                        r = strlist_adds(ret, all.items[i]);
-        return r;
+                if (!str_eq(all.items[i], v->core->node) &&
+                    !json_get_bool(fenced_get_row(fenced, all.items[i], s->id), "fenced", false))
+                        r = strlist_adds(&nodes, all.items[i]);
+        if (r < 0)
+                return error_oom(err);
+        a.nodes = (const char *const *) nodes.items;
+        r = nodes.n > 0 ? job_act(j, &a, ret, &why) : 0;
+        return r < 0 && ret->n == 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
 /* A node that has lost the storage can still tell that it does not use the volume, and then it stops no guest. */
-static int check_refusal(Job *j, const Check *k, const NodeAnswer *refusal, struct storaged_error *err)
+static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeAnswer *refusal, bool is_forced,
+                         struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        const char *volname = k->request->volname;
-        int r = job_group_ask_active(j, k->vg, (const char *const[]) { refusal->node, NULL }, &answers, err);
+        int r = job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, err);
 
-        if (r < 0 || (answers.items[0].data ? !group_is_open(&answers.items[0], volname) : k->is_forced))
+        if (r < 0 || (answers.items[0].data ? !group_is_open(&answers.items[0], v->volname) : is_forced))
                 return r;
         if (answers.items[0].data)
                 return error_set(err, -EBUSY,
-                                 "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s",
-                                 k->request->storage, volname, refusal->node, refusal->err.text);
+                                 "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s", v->storage,
+                                 v->volname, refusal->node, refusal->err.text);
         return error_set(err, -EBUSY,
                          "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
                          "storaged there, or use --force if you are sure that it doesn't",
-                         k->request->storage, volname, refusal->node, answers.items[0].err.text);
+                         v->storage, v->volname, refusal->node, answers.items[0].err.text);
 }
 
-static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+/* If this fails, no node counts as fenced. */
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
 {
-        Check *k = data;
-        const StorageConfig *s = config_find(job_get_core(j)->config, k->request->storage);
-        JobAction a = { VOLUME_GROUP_PLUGIN, "forget", .storage = k->request->storage,
-                        .args = { { "volume", k->request->volname } } };
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        (void) err;
+        (void) fenced_load(&c->paths, ret, NULL);
+        return 0;
+}
+
+int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
         AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO_JSON *fenced = NULL;
+        char vg[128];
         int r;
 
-        (void) ret;
-        if (list_others(k, s, &nodes) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        if (nodes.n == 0)
+        if (!unleased_can_be_active(v->core, s))
                 return 0;
-        (void) snprintf(k->vg, sizeof(k->vg), "%s", storage_get_volume_group(s));
-        a.nodes = (const char *const *) nodes.items;
-        r = job_act(j, &a, &answers, &why);
-        if (r < 0 && answers.n == 0)
-                return error_set(err, r, "%s", why.text);
-        r = 0;
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
+        r = job_aside(j, load_fenced, (void *) &fenced, err)
+                    ?: ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++)
                 if (answers.items[i].err.code < 0)
-                        r = check_refusal(j, k, &answers.items[i], err);
+                        r = check_refusal(j, v, vg, &answers.items[i], is_forced, err);
         return r;
 }
 
-void unleased_check(const VolumeJob *request, json_object *fenced, bool is_forced, reply_fn fn, void *userdata)
+int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_error *err)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Check *k = calloc(1, sizeof(*k));
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
 
-        if (!k) {
-                (void) error_set(&err, -ENOMEM, "out of memory");
-                fn(userdata, NULL, &err);
-                return;
-        }
-        *k = (Check) { request, fenced, is_forced };
-        job_begin(request->core, &(JobSpec) { "ask", request->volname, .run = check_run, .data = k, .free_data = free },
-                  fn, userdata);
+        if (!s || !s->is_shared || !s->type || !type_find_action(s->type, "forget"))
+                return 0;
+        r = ask_to_forget(j, v, s->type->name, NULL, &answers, err);
+        for (size_t i = 0; r >= 0 && i < answers.n; i++)
+                if (answers.items[i].err.code < 0)
+                        r = error_set(err, -EBUSY,
+                                      "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
+                                      v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
+        return r;
 }
 
 /* --- when a storage is added */

@@ -18,6 +18,7 @@
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
+#include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
 #include "wire/json.h"
@@ -373,6 +374,34 @@ static int open_limit(Job *j, Copy *copy, struct storaged_error *err)
         return job_limit(j, &spec, &copy->limit, err);
 }
 
+static int remove_copy(Job *j, const Copy *copy, struct storaged_error *err)
+{
+        NodeCall call = { copy->node ?: job_get_core(j)->node,
+                          "DELETE",
+                          { "storage", copy->target_storage, "content", copy->volid } };
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+        AUTO(freep) char *upid = NULL;
+
+        return job_task_start(j, &call, &upid, err)
+                       ?: job_task_follow(j, &(NodeTask) { call.node, upid }, &(TaskFollow) { 0 }, &status, err);
+}
+
+/* `r`: the result so far. A copy whose source has changed must not stay, since nothing would show that it is wrong. */
+static int conclude(Job *j, Copy *copy, int r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        job_undo(j);
+        if (r < 0) {
+                (void) job_hold_finish(j, copy->request->hold, &why);
+                return r;
+        }
+        r = volume_read_end(j, copy->request, NULL, err);
+        if (r < 0 && remove_copy(j, copy, &why) < 0)
+                job_log(j, "WARN: '%s' is no true copy, but can't be removed: %s", copy->volid, why.text);
+        return r;
+}
+
 static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Copy *copy = data;
@@ -383,11 +412,14 @@ static int copy_run(Job *j, void *data, json_object **ret, struct storaged_error
         if (r >= 0)
                 r = open_limit(j, copy, err);
         if (r >= 0)
+                r = volume_read_begin(j, copy->request, NULL, err);
+        if (r >= 0)
                 r = job_volume(j, &stat, &row, err);
         if (r >= 0)
                 r = plan(j, copy, row, err);
         if (r >= 0)
                 r = transfer(j, copy, err);
+        r = conclude(j, copy, r, err);
         if (r < 0)
                 return r;
         assert(copy->volid);

@@ -55,7 +55,7 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
                                                OP_LIMITED },
         [VOLUME_UPLOAD] = { "upload", "imgupload", SCHEMA_OP_UPLOAD, 0,
                             OP_DATA | OP_LONG | OP_GIVES_VOLUME | OP_USAGE },
-        [VOLUME_SET_ATTRIBUTES] = { "set_notes", NULL, -1, 20, OP_VOLUME | OP_DATA | OP_LOCKED },
+        [VOLUME_SET_ATTRIBUTES] = { "set_notes", NULL, -1, 20, OP_VOLUME | OP_DATA | OP_LOCKED | OP_COUNTS },
         [VOLUME_COPY] = { "copy", "imgcopy", SCHEMA_OP_EXPORT_STREAM, 0, OP_VOLUME | OP_DATA | OP_LONG | OP_READS },
         [VOLUME_HEALTH] = { "health", NULL, SCHEMA_OP_HEALTH, 60, OP_CONTROL },
         [VOLUME_REPAIR] = { "repair", NULL, SCHEMA_OP_REPAIR, 120, OP_DATA | OP_LOCKED | OP_USAGE },

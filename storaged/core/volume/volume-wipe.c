@@ -16,17 +16,6 @@
 #define REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
 #define LOCK_WAIT_USEC (600 * USEC_PER_SEC) /* no user waits for it */
 
-static void end_with(VolumeJob *j, int code, const char *what)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
-        (void) error_set(&err, code,
-                         "volume %s:%s is removed, but its space is not free yet: %s: %s. The next removal on node "
-                         "'%s' frees it",
-                         j->storage, j->volname, what, strerror(-code), j->core->node);
-        volume_job_end(j, NULL, &err);
-}
-
 /* `volumes` may be NULL. */
 static int run(VolumeJob *j, const char *action, const char *volumes, uint64_t timeout_usec, worker_done_fn done,
                struct storaged_error *err)
@@ -73,23 +62,19 @@ static void reap(VolumeJob *j)
                 volume_job_end(j, NULL, &err);
 }
 
-static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
+static int lock_again(Job *job, void *request, json_object **ret, struct storaged_error *err)
 {
-        VolumeJob *j = userdata;
+        VolumeJob *j = request;
 
-        j->lock = lock;
-        if (lock)
-                volume_job_lock_group(j, reap);
-        else
-                volume_job_end(j, NULL, err);
+        (void) ret;
+        return job_lock_volume(job, j->storage, LOCK_STORAGE, LOCK_WAIT_USEC, &j->lock, err);
 }
 
 /* body: the names as a JSON string, separated by commas. */
 static void on_wiped(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-        AUTO(freep) char *name = NULL;
+        struct storaged_error failure = STORAGED_ERROR_INIT;
         AUTO_JSON *names = NULL;
         int r;
 
@@ -105,13 +90,13 @@ static void on_wiped(void *userdata, const char *body, size_t len, const struct 
         }
         if (r >= 0)
                 r = json_add(j->args, "wiped", TAKE(names));
-        if (r >= 0)
-                r = str_printf(&name, "storage-%s", j->storage);
-        if (r >= 0)
-                r = cluster_lock_acquire(j->core->locks, name, !s || !s->is_shared, "free", now_usec() + LOCK_WAIT_USEC,
-                                         on_locked, j, NULL);
-        if (r < 0)
-                end_with(j, r, "can't request the storage's lock");
+        if (r >= 0) {
+                volume_job_step(j, lock_again, reap);
+                return;
+        }
+        (void) error_set(&failure, -EPROTO, "storage '%s': its worker's answer to '%s' can't be read", j->storage,
+                         "wipe");
+        volume_job_end(j, NULL, &failure);
 }
 
 static bool removes_data(const VolumeJob *j)

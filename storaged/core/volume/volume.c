@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → the guests'
- * guard → worker → answer. The table in volume-op.c says which of them an operation takes. These are callbacks and no
- * Job (core/job/job.h), because short operations come by the thousand a second.
+ * guard → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
+ * locks and records are jobs. Callbacks connect them, so that a list or a path needs no job.
  */
 #include "core/volume/volume-job.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
@@ -19,14 +20,12 @@
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
-#include "core/storage/group.h"
+#include "core/storage/twins.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
 #include "core/config/guest-files.h"
 #include "wire/json.h"
 #include "wire/volname.h"
-
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 /* --- the end of a job */
 
@@ -35,9 +34,9 @@ void volume_job_free(VolumeJob *j)
         (void) sd_event_source_disable_unref(j->delay);
         (void) cluster_lock_release(j->lock);
         call_lock_deinit(&j->moment);
-        volume_merge_deinit(j);
-        (void) volume_use_end(j->use);
-        (void) activation_free(j->activation);
+        volume_merge_end(j);
+        (void) hold_free(j->hold);
+        free(j->records);
         if (j->guard)
                 j->guard_free(j->guard);
         if (j->op == &volume_ops[VOLUME_UPLOAD] && j->args && json_get_string(j->args, "path"))
@@ -47,6 +46,7 @@ void volume_job_free(VolumeJob *j)
         free(j->body);
         free(j->storage);
         free(j->volname);
+        free(j->volid);
         free(j->user);
         free(j);
 }
@@ -92,7 +92,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
                 job_report(j, result);
         j->lock = cluster_lock_release(j->lock); /* before the answer: the caller may continue at once */
         call_lock_deinit(&j->moment);
-        j->use = volume_use_end(j->use);
+        j->hold = hold_free(j->hold);
         j->limit = limit_free(j->limit);
         if (j->task) {
                 if (!err)
@@ -147,38 +147,31 @@ static void job_answered(VolumeJob *j, const char *body, size_t len, const struc
         }
 }
 
-/* The lease of a volume that is gone was removed. */
-static void on_forgotten(VolumeJob *j)
+static void on_concluded(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        job_answered(j, j->body, strlen(j->body), NULL);
-}
-
-static void on_given_back(VolumeJob *j)
-{
+        VolumeJob *j = userdata;
         const char *body = j->body ?: "null";
 
-        job_answered(j, body, strlen(body), j->merge.failure.code < 0 ? &j->merge.failure : NULL);
+        (void) reply;
+        job_answered(j, body, strlen(body), j->failure.code < 0 ? &j->failure : err);
 }
 
 static void on_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         VolumeJob *j = userdata;
+        volume_step_fn *conclude = volume_op_has(j->op, OP_READS) ? volume_read_end : volume_change_end;
 
         j->oneshot = NULL;
-        if (j->merge.is_borrowed && j->lock) { /* a worker that died while it copied has left the volume active */
-                if (err)
-                        j->merge.failure = *err;
-                else
-                        j->body = strndup(body, len);
-                activation_give_back(j, on_given_back);
+        volume_merge_end(j);
+        if (!j->hold && (err || !volume_op_has(j->op, OP_ENDS_VOLUME))) {
+                job_answered(j, body, len, err);
                 return;
         }
-        if (!err && volume_op_has(j->op, OP_ENDS_VOLUME))
-                j->body = strndup(body, len);
-        if (j->body)
-                activation_forget(j, on_forgotten);
+        if (err)
+                j->failure = *err;
         else
-                job_answered(j, body, len, err);
+                j->body = strndup(body, len);
+        job_begin(j->core, &(JobSpec) { j->op->name, j->volid, .run = conclude, .data = j }, on_concluded, j);
 }
 
 void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total)
@@ -197,8 +190,8 @@ int volume_job_on_ask(void *userdata, enum worker_question question, json_object
 
         if (!volume_op_has(j->op, OP_LOCKED))
                 return call_lock_answer(&j->moment, j->core, j->storage, question, ret, err);
-        if (j->merge.is_unlocked || (j->merge.is_leased && question == WORKER_RETURNS_LOCK))
-                return volume_merge_answer(j, question, ret, err);
+        if (j->merge.is_leased && (!j->lock || question == WORKER_RETURNS_LOCK))
+                return volume_merge_answer(j, question, err);
         r = j->lock ? cluster_lock_check(j->lock, err) : 0;
 
         return r < 0 || !j->lock ? r : cluster_lock_identify(j->lock, ret);
@@ -224,15 +217,15 @@ static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
                                                  (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));
 }
 
-static int submit(VolumeJob *j, const VolumeOp *as, const char *op, worker_done_fn done, struct storaged_error *err)
+static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(j->core, j->storage, err);
         bool is_usable = s != NULL;
         StorageCall call = { .op = op,
                              .args = j->args,
                              .fd = j->stream_fd >= 0 ? j->stream_fd : -1,
-                             .timeout_usec = as->timeout_s * USEC_PER_SEC,
-                             .is_pure = volume_op_has(as, OP_PURE),
+                             .timeout_usec = j->op->timeout_s * USEC_PER_SEC,
+                             .is_pure = volume_op_has(j->op, OP_PURE),
                              .done = done,
                              .progress = volume_job_on_progress,
                              .ask = volume_job_on_ask,
@@ -240,11 +233,11 @@ static int submit(VolumeJob *j, const VolumeOp *as, const char *op, worker_done_
                              .userdata = j };
         int fd, r;
 
-        if (!s && volume_op_has(as, OP_PURE)) /* needs no access to the storage */
+        if (!s && volume_op_has(j->op, OP_PURE)) /* needs no access to the storage */
                 s = config_find(j->core->config, j->storage);
         if (!s)
                 return err->code;
-        call.needs_activation = volume_op_has(as, OP_DATA | (s->type->is_probed ? OP_LOST : OP_CONTROL));
+        call.needs_activation = volume_op_needs_activation(j->op, s);
         if (!is_usable || job_is_long(j, s)) {
                 call.timeout_usec = is_usable ? 0 : call.timeout_usec;
                 /* The worker has a copy; without ours the stream ends with it. `j` may be freed here. */
@@ -255,16 +248,6 @@ static int submit(VolumeJob *j, const VolumeOp *as, const char *op, worker_done_
                 return r;
         }
         return storage_submit(j->core, s, &call, err);
-}
-
-int volume_job_submit(VolumeJob *j, const char *op, worker_done_fn done, struct storaged_error *err)
-{
-        return submit(j, j->op, op, done, err);
-}
-
-int volume_job_submit_as(VolumeJob *j, enum volume_op op, worker_done_fn done, struct storaged_error *err)
-{
-        return submit(j, &volume_ops[op], volume_ops[op].name, done, err);
 }
 
 /* Only a worker of its own can be cancelled. */
@@ -279,38 +262,29 @@ static void job_work(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
+        assert(!volume_op_has(j->op, OP_WRITES | OP_READS) || j->lock || j->hold);
         if (j->is_stopped && job_can_stop(j))
                 (void) error_set(&err, -ECANCELED, "storage '%s': '%s' was cancelled", j->storage, j->op->name);
-        if (err.code < 0 || volume_job_submit(j, j->op->name, on_done, &err) < 0)
+        if (err.code < 0 || submit(j, j->op->name, on_done, &err) < 0)
                 on_done(j, NULL, 0, &err);
-}
-
-/* A merge keeps the storage's lock unless it has the lease. Thin disks can't wait for hours to grow. */
-static void job_change(VolumeJob *j)
-{
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-
-        if (volume_op_has(j->op, OP_MERGES) && !j->merge.is_leased && s && storage_get_volume_group(s) &&
-            str_ends_with(j->volname, ".qcow2"))
-                activation_borrow(j, job_work);
-        else
-                job_work(j);
 }
 
 static void attributes_begin(VolumeJob *j);
 
-static void job_take_lock(VolumeJob *j);
-
-void volume_job_proceed(VolumeJob *j)
+static void on_step_done(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        if (!j->is_guard_final)
-                job_take_lock(j);
-        else if (volume_op_has(j->op, OP_LEASED))
-                activation_begin(j);
-        else if (!volume_op_has(j->op, OP_WRITES))
-                job_work(j);
+        VolumeJob *j = userdata;
+
+        if (err || !j->next)
+                volume_job_end(j, err ? NULL : reply->data, err);
         else
-                volume_leave_elsewhere(j, job_change);
+                j->next(j);
+}
+
+void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j))
+{
+        j->next = next;
+        job_begin(j->core, &(JobSpec) { j->op->name, "", .run = run, .data = j }, on_step_done, j);
 }
 
 static void job_ask_guard(VolumeJob *j)
@@ -323,88 +297,38 @@ static void job_ask_guard(VolumeJob *j)
                 volume_job_proceed(j);
 }
 
-static void job_go(VolumeJob *j)
+static void job_admit(VolumeJob *j)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-
         j->is_guard_final = true;
-        if (j->lock && volume_use_check_merge(j, &err) < 0)
-                volume_job_end(j, NULL, &err);
+        if (volume_op_has(j->op, OP_READS))
+                volume_job_step(j, volume_read_begin, job_work);
+        else if (volume_op_has(j->op, OP_LOCKED | OP_LEASED | OP_WRITES))
+                volume_job_step(j, volume_job_admit, job_ask_guard);
+        else
+                job_ask_guard(j);
+}
+
+void volume_job_proceed(VolumeJob *j)
+{
+        if (!j->is_guard_final)
+                job_admit(j);
+        else if (volume_op_has(j->op, OP_LEASED))
+                volume_job_step(j, activation_run, NULL);
+        else if (volume_op_has(j->op, OP_WRITES))
+                volume_job_step(j, volume_change_begin, job_work);
         else if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
                 attributes_begin(j);
-        else if (!volume_op_has(j->op, OP_WRITES))
-                job_ask_guard(j);
-        else if (!j->has_hold && volume_use_check(j->core, j->storage, j->volname, &err) < 0)
-                volume_job_end(j, NULL, &err);
         else
-                activation_check_writer(j, job_ask_guard);
+                job_work(j);
 }
 
-static void on_group_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-
-        if (lock)
-                j->group_locked(j);
-        else
-                volume_job_end(j, NULL, err);
-}
-
-void volume_job_lock_group(VolumeJob *j, void (*then)(VolumeJob *j))
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = j->lock ? group_lock_acquire(j->core, j->storage, j->lock, LOCK_WAIT_USEC, on_group_locked, j) : 0;
-
-        if (r == 0 && j->lock && j->op == &volume_ops[VOLUME_ACTIVATE])
-                r = group_lock_acquire_lun(j->core, j->storage, j->volname, j->lock, LOCK_WAIT_USEC, on_group_locked,
-                                           j);
-        j->group_locked = then;
-        if (r == 0) {
-                then(j);
-        } else if (r < 0) {
-                (void) error_set(&err, r, "storage '%s': can't request its lock: %s", j->storage, strerror(-r));
-                volume_job_end(j, NULL, &err);
-        }
-}
-
-static void on_locked(void *userdata, ClusterLock *lock, const struct storaged_error *err)
-{
-        VolumeJob *j = userdata;
-
-        j->lock = lock;
-        if (lock)
-                volume_job_lock_group(j, job_go);
-        else
-                volume_job_end(j, NULL, err);
-}
-
-static void job_take_lock(VolumeJob *j)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        const StorageConfig *s = config_find(j->core->config, j->storage);
-        AUTO(freep) char *name = NULL;
-        int r;
-
-        if (!volume_op_has(j->op, OP_LOCKED) || j->lock) {
-                volume_job_lock_group(j, job_go);
-                return;
-        }
-        r = str_printf(&name, "storage-%s", j->storage);
-        if (r >= 0)
-                r = cluster_lock_acquire(j->core->locks, name, !s || !s->is_shared, j->op->name,
-                                         now_usec() + LOCK_WAIT_USEC, on_locked, j, NULL);
-        if (r < 0) {
-                (void) error_set(&err, r, "storage '%s': can't request its lock: %s", j->storage, strerror(-r));
-                volume_job_end(j, NULL, &err);
-        }
-}
-
+/* The guard has a first look at a change before the lock is taken. */
 static void job_prepare(VolumeJob *j)
 {
         if (volume_op_has(j->op, OP_WRITES))
                 job_ask_guard(j);
         else
-                job_take_lock(j);
+                job_admit(j);
 }
 
 static void on_limit_known(void *userdata)
@@ -577,7 +501,7 @@ static void on_notes_set(void *userdata, const char *body, size_t len, const str
         (void) len;
         if (err || !json_get(j->args, "protected"))
                 volume_job_end(j, NULL, err);
-        else if (volume_job_submit(j, "set_protected", on_protected_set, &failure) < 0)
+        else if (submit(j, "set_protected", on_protected_set, &failure) < 0)
                 volume_job_end(j, NULL, &failure);
 }
 
@@ -587,9 +511,9 @@ static void attributes_begin(VolumeJob *j)
         int r = 0;
 
         if (json_get(j->args, "notes"))
-                r = volume_job_submit(j, "set_notes", on_notes_set, &err);
+                r = submit(j, "set_notes", on_notes_set, &err);
         else if (json_get(j->args, "protected"))
-                r = volume_job_submit(j, "set_protected", on_protected_set, &err);
+                r = submit(j, "set_protected", on_protected_set, &err);
         else
                 volume_job_end(j, NULL, NULL);
         if (r < 0)
@@ -598,7 +522,7 @@ static void attributes_begin(VolumeJob *j)
 
 /* --- the beginning */
 
-static int volume_check_name(const VolumeJob *j, const StorageConfig *s, struct storaged_error *err)
+static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storaged_error *err)
 {
         struct storaged_volname name;
         int r;
@@ -610,6 +534,7 @@ static int volume_check_name(const VolumeJob *j, const StorageConfig *s, struct 
         r = volname_parse(s->type->naming, j->volname, &name, err);
         if (r < 0)
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");
+        j->is_disk = r >= 0 && !name.is_base && (name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
         return r;
 }
 
@@ -655,11 +580,11 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (call->op == VOLUME_LIST)
                 return prepare_list(j, err);
         if (volume_op_has(j->op, OP_READS)) {
-                if (volume_use_check_merge(j, err) < 0)
-                        return err->code;
-                r = volume_use_begin(j->core, j->storage, j->volname, j->op->name, &j->use);
-                if (r < 0)
-                        return error_set(err, r, "out of memory");
+                bool is_constant = !j->is_disk || json_get(j->args, "snapshot");
+
+                if (hold_new(j->core, j->volid, is_constant ? HOLD_READ_CONSTANT : HOLD_READ, j->op->name, &j->hold) <
+                    0)
+                        return error_oom(err);
         }
         return 0;
 }
@@ -688,6 +613,13 @@ static int job_open_stream(VolumeJob *j, const VolumeCall *call, struct storaged
         return r;
 }
 
+const char *volume_get_storage(Core *c, const VolumeCall *call)
+{
+        return volume_op_has(&volume_ops[call->op], OP_LEASED) && call->op != VOLUME_ACTIVATE
+                       ? twins_find_successor(c, call->storage)
+                       : call->storage;
+}
+
 static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata, VolumeJob **ret)
 {
         VolumeJob *j = calloc(1, sizeof(*j));
@@ -698,14 +630,14 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         *j = (VolumeJob) {
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
-        j->has_hold = call->has_hold;
-        j->is_move = call->is_move;
+        j->access.has_hold = call->has_hold;
+        j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;
         j->stream_fd = call->stream_fd ? TAKE_FD(*call->stream_fd) : -EBADF;
-        j->storage = strdup(call->storage);
+        j->storage = strdup(volume_get_storage(c, call));
         j->volname = strdup(call->volname ? call->volname : "");
         j->user = strdup(call->user ? call->user : "root@pam");
-        if (!j->storage || !j->volname || !j->user ||
+        if (!j->storage || !j->volname || !j->user || str_printf(&j->volid, "%s:%s", j->storage, j->volname) < 0 ||
             (call->args ? json_object_deep_copy(call->args, &j->args, NULL) < 0
                         : !(j->args = json_object_new_object())))
                 r = -ENOMEM;

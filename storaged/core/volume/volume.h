@@ -53,21 +53,22 @@ typedef struct VolumeCall {
         const char *user;    /* NULL: root@pam */
         bool is_part;        /* of a larger task: it gets no task of its own */
         bool is_move;        /* by a move, so marks do not apply */
-        bool has_hold;       /* by the caller of volume_use_begin_hold() */
+        bool has_hold;       /* by the caller of volume_hold_snapshots() */
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
         int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */
         json_object **upid;  /* or NULL; gets a new reference before volume_call() returns, if a task was started */
-        struct ClusterLock **lock; /* or NULL: the storage's lock, held by the caller; the call takes and releases it */
+        struct ClusterLock **lock; /* or NULL: from job_lock_volume(); the call takes and releases it */
 } VolumeCall;
 
+/* The storage that carries the call out. A guest that was started under a removed id can still release its disks. */
+const char *volume_get_storage(Core *c, const VolumeCall *call);
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
 /* Waits for the result; for calls that have no task of their own. A stopped job still waits for the end of a change. */
 int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storaged_error *err);
 
-/* Until volume_use_end(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
-int volume_use_begin_hold(Core *c, const char *storage, const char *volname, VolumeUse **ret,
+/* Until hold_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
+int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
                           struct storaged_error *err);
-VolumeUse *volume_use_end(VolumeUse *u);
 /* Only for a new snapshot: other tools may have given other names. */
 int volume_check_snapshot_name(const char *name, struct storaged_error *err);
 

@@ -392,6 +392,11 @@ enum storaged_trait {
         STORAGED_TRAIT_LUNS = 1 << 8,
         /* Every new volume's stream goes through the host's stream_send, or stream_open and stream_receive. */
         STORAGED_TRAIT_HOST_STREAMS = 1 << 9,
+        /*
+         * Activations, snapshots, rollbacks and resizing of different volumes may run at the same time on any nodes,
+         * and beside calls that add or remove volumes. They then get the volume's lock instead of the storage's.
+         */
+        STORAGED_TRAIT_VOLUME_LOCKS = 1 << 10,
 };
 
 /*
@@ -540,7 +545,7 @@ struct storaged_plugin {
          */
         int (*get_client)(void *self, STORAGED_VOL, char *ret, size_t ret_size, STORAGED_ERR);
         /*
-         * Called on the node that takes the volume over from `node`, under the storage's lock, before the lease
+         * Called on the node that takes the volume over from `node`, under the cluster lock, before the lease
          * changes. 0 guarantees that the client of `node` can't write to the volume now or later. `client`: what
          * `get_client` returned there, or NULL if that node died before it was recorded. On failure the lease stays as
          * it is. Without this operation the lease alone decides.

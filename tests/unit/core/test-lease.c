@@ -115,13 +115,14 @@ static void take_over_needs_all_other_holders_dead(void **state)
         lease_take(&l, VOLUME, "n1", AT);
         assert_int_equal(lease_join(&l, "n2"), 0);
         before = l;
-        assert_int_equal(lease_take_over(&l, "n3", &dead, AT, &err), -EBUSY);
+        assert_int_equal(lease_check_dead(&l, "n3", &dead, &err), -EBUSY);
         assert_int_equal(strlist_adds(&dead, "n1"), 0);
-        assert_int_equal(lease_take_over(&l, "n3", &dead, AT, &err), -EBUSY);
+        assert_int_equal(lease_check_dead(&l, "n3", &dead, &err), -EBUSY);
         assert_non_null(strstr(err.text, "'n2'"));
         assert_string_equal(err.param, "dead-node");
         assert_memory_equal(&l, &before, sizeof(l));
-        assert_int_equal(lease_take_over(&l, "n2", &dead, AT, &err), 0);
+        assert_int_equal(lease_check_dead(&l, "n2", &dead, &err), 0);
+        lease_take(&l, VOLUME, "n2", AT);
         assert_string_equal(l.node, "n2");
         assert_string_equal(l.volume, VOLUME);
         assert_false(lease_is_shared(&l));

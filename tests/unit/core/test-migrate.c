@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "core/volume/activation.h"
 #include "core/volume/migrate.h"
+#include "core/volume/records.h"
 #include "core/volume/volume.h"
 #include "tests/unit/core/storages.h"
 
@@ -55,19 +55,25 @@ int __wrap_ticket_list(const Paths *p, StrList *ret)
         return 0;
 }
 
-int __wrap_volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, struct storaged_error *err);
-int __wrap_volume_records_load(const Paths *p, const char *volid, VolumeRecords *ret, struct storaged_error *err)
+static int read_nothing(Core *c, void *data, struct storaged_error *err)
 {
-        (void) p;
-        (void) snprintf(ret->volid, sizeof(ret->volid), "%s", volid);
-        return str_eq(volid, "unreadable") ? error_set(err, -EBADMSG, "can't be read") : 0;
+        (void) c, (void) data, (void) err;
+        return 0;
 }
 
-enum ticket_step __wrap_activation_look(Core *c, const VolumeRecords *records);
-enum ticket_step __wrap_activation_look(Core *c, const VolumeRecords *records)
+/* A ticket without a lease has to be dropped, by any node. */
+int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
-        (void) c;
-        return str_eq(records->volid, waits) ? TICKET_WAIT : TICKET_SETTLE;
+        (void) job_aside(j, read_nothing, NULL, err);
+        if (str_eq(volid, "unreadable"))
+                return error_set(err, -EBADMSG, "can't be read");
+        *ret = calloc(1, sizeof(**ret));
+        if (!*ret)
+                abort();
+        (void) snprintf((*ret)->volid, sizeof((*ret)->volid), "%s", volid);
+        (*ret)->ticket.state = str_eq(volid, waits) ? TICKET_NONE : TICKET_PREPARED;
+        return 0;
 }
 
 /* --- a migration */
@@ -251,13 +257,13 @@ static void looks_again_later(void **state)
 /* While it reads the tickets, before and after the first answer. */
 static void recovery_cut_off(void **state)
 {
-        for (unsigned at = 1; at <= 3; at++) {
+        for (unsigned at = 1; at <= 5; at++) {
                 (void) setup(state);
                 tickets[0] = DISK("0");
                 tickets[1] = DISK("1");
                 play->cut = PLAY_END;
                 play->cut_at = at;
-                recover(at == 1 ? "" : RECOVER("0"));
+                recover(at <= 3 ? "" : RECOVER("0"));
                 assert_true(play->core.is_stopping);
                 (void) teardown(state);
         }

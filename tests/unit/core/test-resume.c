@@ -63,20 +63,6 @@ static void a_full_storage_stops_only_a_disk_that_lacked_space(void **state)
         assert_int_equal(check_storage(STORAGE_ACTIVE, MIB(256), MIB(1000000), "nospace"), 0);
 }
 
-static void a_guest_resumes_only_with_its_lease(void **state)
-{
-        static VolumeRecords v = { .volid = "s:vm-100-disk-0" };
-
-        (void) state;
-        assert_int_equal(resume_check_lease(&v, "n1", GUEST_LIBVIRT, &err), -ENOLCK);
-        assert_int_equal(resume_check_lease(&v, "n1", GUEST_PVE, &err), 0);
-        v.lease = (Lease) { .node = "n2" };
-        assert_int_equal(resume_check_lease(&v, "n1", GUEST_PVE, &err), -EBUSY);
-        assert_int_equal(resume_check_lease(&v, "n2", GUEST_QEMU, &err), 0);
-        v.is_shared_disk = true;
-        assert_int_equal(resume_check_lease(&v, "n1", GUEST_QEMU, &err), 0);
-}
-
 static void a_disk_migrates_only_with_a_lease_to_hand_over(void **state)
 {
         static VolumeRecords v = { .volid = "s:vm-100-disk-0" };
@@ -150,7 +136,6 @@ int main(void)
                 cmocka_unit_test(the_policy_orders_before_the_guests_and_their_ids),
                 cmocka_unit_test(only_whole_names_are_skipped),
                 cmocka_unit_test(a_full_storage_stops_only_a_disk_that_lacked_space),
-                cmocka_unit_test(a_guest_resumes_only_with_its_lease),
                 cmocka_unit_test(a_disk_migrates_only_with_a_lease_to_hand_over),
                 cmocka_unit_test(an_id_goes_before_a_name_and_a_running_guest_before_others),
         };

@@ -170,8 +170,9 @@ static void play_take_over(Model *m, unsigned node, unsigned *left)
                 if (i != node && m->active[i] == OFF)
                         assert_int_equal(strlist_adds(&dead, nodes[i]), 0);
         if (!lease_is_held(&l) || (lease_holds(&l, nodes[node]) && !lease_is_shared(&l)) ||
-            lease_take_over(&l, nodes[node], &dead, AT, &err) < 0)
+            lease_check_dead(&l, nodes[node], &dead, &err) < 0)
                 return;
+        lease_take(&l, m->lease.volume, nodes[node], AT);
         STEP(m->lease = l);
         if (m->ticket.state != TICKET_NONE)
                 STEP(m->ticket.state = TICKET_NONE);

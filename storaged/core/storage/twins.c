@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The record has the source (storage_get_source()) of each shared storage, and the pairs of sources that have turned
+ * out to be one directory:
+ *
+ *      {"version": 1, "storages": {ID: {"source", "compared"?}}, "same": {"SOURCE SOURCE": 1}}
+ *
+ * A storage is compared with the others once. Known pairs are compared regularly, since a mount may be replaced.
+ */
+#include "core/storage/twins.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/config/traits.h"
+#include "core/nodes/nodes.h"
+#include "core/storage/group.h"
+#include "core/storage/identity.h"
+#include "core/storage/storage.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define REMOVED_MAX 100
+#define UPDATE_WAIT_USEC (10 * USEC_PER_SEC)
+#define UPDATE_PAUSE_USEC (5 * USEC_PER_MSEC)
+
+typedef struct PairName {
+        char text[2 * DIGEST_SHA1_HEX];
+} PairName;
+
+/* --- the record */
+
+/* A damaged record is written anew. */
+static int parse(const char *text, size_t len, void **ret)
+{
+        AUTO_JSON *o = NULL;
+
+        if (json_parse(text, len, &o) >= 0 && json_object_is_type(json_get(o, "storages"), json_type_object) &&
+            json_object_is_type(json_get(o, "same"), json_type_object))
+                *ret = TAKE(o);
+        else
+                *ret = json_tokener_parse("{\"version\": 1, \"storages\": {}, \"same\": {}}");
+        return *ret ? 0 : -ENOMEM;
+}
+
+static void free_record(void *record)
+{
+        json_object_put(record);
+}
+
+const ClusterFileType twins_file = { "priv/storaged/twins.json", "storaged-twins", parse, free_record };
+
+static json_object *get_part(Core *c, const char *name)
+{
+        return json_get((json_object *) cluster_file_get(c, &twins_file), name);
+}
+
+static PairName name_pair(const char *a, const char *b)
+{
+        bool is_sorted = strcmp(a, b) < 0;
+        PairName name;
+
+        (void) snprintf(name.text, sizeof(name.text), "%s %s", is_sorted ? a : b, is_sorted ? b : a);
+        return name;
+}
+
+static bool is_known_pair(json_object *same, const char *a, const char *b)
+{
+        return same && json_object_object_length(same) > 0 && json_get(same, name_pair(a, b).text);
+}
+
+/* The storage's row, unless it is that of an earlier storage with this id. */
+static json_object *find_row(json_object *rows, const StorageConfig *s)
+{
+        json_object *row = json_get(rows, s->id);
+
+        return str_eq(json_get_string(row, "source"), storage_get_source(s)) ? row : NULL;
+}
+
+/* --- which storages are twins */
+
+/* One name may mean different data: a path on nodes that have nothing in common, or two groups with one name. */
+static bool are_namesakes(const Core *c, const StorageConfig *a, const StorageConfig *b)
+{
+        if (storage_get_volume_group(a))
+                return group_differs(c, a, b);
+        return !storage_get_server(a) && !storage_has_common_node(a, b);
+}
+
+int twins_list(Core *c, const char *storage, StrList *ret)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        bool is_recorded = !s || s->is_shared;
+        json_object *rows = is_recorded ? get_part(c, "storages") : NULL, *same = rows ? get_part(c, "same") : NULL;
+        const char *source = s ? storage_get_source(s) : json_get_string(json_get(rows, storage), "source");
+        int r = 0;
+
+        if (!source || !*source)
+                return strlist_adds(ret, storage);
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *other = c->config->storages[i];
+                const char *its = storage_get_source(other);
+
+                if (other == s || is_known_pair(same, source, its) ||
+                    (str_eq(source, its) && !(s && are_namesakes(c, s, other))))
+                        r = strlist_adds(ret, other->id);
+        }
+        if (!rows)
+                return r;
+        json_object_object_foreach (rows, id, row) {
+                const char *its = json_get_string(row, "source") ?: "";
+
+                if (r >= 0 && !config_find(c->config, id) && (str_eq(source, its) || is_known_pair(same, source, its)))
+                        r = strlist_adds(ret, id);
+        }
+        return r;
+}
+
+const char *twins_find_successor(Core *c, const char *storage)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (config_find(c->config, storage) || twins_list(c, storage, &ids) < 0)
+                return storage;
+        for (size_t i = 0; i < ids.n; i++) {
+                const StorageConfig *s = config_find(c->config, ids.items[i]);
+
+                if (s && s->is_shared && storage_config_is_enabled_on(s, c->node))
+                        return s->id;
+        }
+        return storage;
+}
+
+/* --- comparing directories */
+
+typedef struct Comparison {
+        Config *config;     /* a copy, which survives a wait */
+        json_object *pairs; /* {PAIR: whether it is one directory} */
+        StrList compared;   /* the storages for which all others have answered */
+        bool has_news;
+} Comparison;
+
+static void comparison_deinit(Comparison *k)
+{
+        (void) config_free(k->config);
+        json_object_put(k->pairs);
+        strlist_deinit(&k->compared);
+}
+
+static bool belongs_on_record(const StorageConfig *s)
+{
+        return s->is_shared && *storage_get_source(s);
+}
+
+static bool can_compare(const Core *c, const StorageConfig *s)
+{
+        return belongs_on_record(s) && s->type && s->type->has_identify && !s->broken &&
+               s->type->naming == STORAGED_NAMING_FILE && storage_config_is_enabled_on(s, c->node) &&
+               (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
+}
+
+/* 1: the mark was written, found or removed; 0: it was not; -errno: the storage can't tell. */
+static int use_mark(Job *j, const char *storage, const char *how, const char *name)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        const StorageConfig *s = core_find_usable(c, storage, &why);
+        enum storage_state state = s ? storage_get_status(c, s)->state : STORAGE_INACTIVE;
+        AUTO_JSON *answer = NULL;
+        JobCall *call;
+        int r;
+
+        if (state == STORAGE_INACTIVE || state == STORAGE_UNRESPONSIVE)
+                return -EHOSTDOWN;
+        call = job_call_new(j, &why, "comparing storage '%s' with the others", storage);
+        if (!call)
+                return why.code;
+        identity_tell(c, &(IdentityCall) { .storage = storage, .mark = how, .name = name }, job_call_on_reply, call);
+        r = job_call_wait(call, NULL, NULL, &answer, &why);
+        return r < 0 ? r : str_eq(json_get_string(answer, "mark"), how);
+}
+
+static int compare_one(Job *j, Comparison *k, const StorageConfig *s)
+{
+        Core *c = job_get_core(j);
+        bool is_new = !json_get(find_row(get_part(c, "storages"), s), "compared");
+        bool is_complete = true, is_marked = false;
+        const char *source = storage_get_source(s);
+        char mark[IDENTITY_MARK_SIZE];
+        int r = 0;
+
+        identity_make_mark(mark);
+        for (size_t i = 0; r >= 0 && i < k->config->n_storages; i++) {
+                const StorageConfig *other = k->config->storages[i];
+                const PairName pair = name_pair(source, storage_get_source(other));
+                bool was_same = json_get(get_part(c, "same"), pair.text);
+                int found;
+
+                if (!(is_new || was_same) || !can_compare(c, other) || str_eq(source, storage_get_source(other)) ||
+                    json_get(k->pairs, pair.text) || !storage_has_same_image_dir(s, other))
+                        continue;
+                if (!is_marked && use_mark(j, s->id, "write", mark) <= 0)
+                        return 0;
+                is_marked = true;
+                found = use_mark(j, other->id, "look", mark);
+                is_complete &= found >= 0;
+                if (found < 0)
+                        continue;
+                k->has_news |= found != was_same;
+                if (found && !was_same)
+                        log_info("storages '%s' and '%s' are one directory, so they share their leases", s->id,
+                                 other->id);
+                r = json_add_bool01(k->pairs, pair.text, found);
+        }
+        if (is_marked)
+                (void) use_mark(j, s->id, "remove", mark); /* the plugin removes marks that stay */
+        k->has_news |= is_new && is_complete;
+        return r >= 0 && is_complete ? strlist_adds(&k->compared, s->id) : r;
+}
+
+/* --- updating the record */
+
+/* A storage that is added again is compared again. The oldest of the removed ones are dropped. */
+static void note_removals(const Config *config, json_object *rows)
+{
+        int n_surplus = json_object_object_length(rows) - (int) config->n_storages - REMOVED_MAX;
+
+        json_object_object_foreach (rows, id, row) {
+                if (config_find(config, id))
+                        continue;
+                if (n_surplus-- > 0 || !json_get(row, "source"))
+                        json_object_object_del(rows, id);
+                else
+                        json_object_object_del(row, "compared");
+        }
+}
+
+static int apply(const Comparison *k, json_object *record)
+{
+        json_object *rows = json_get(record, "storages"), *same = json_get(record, "same");
+        int r = 0;
+
+        note_removals(k->config, rows);
+        for (size_t i = 0; r >= 0 && i < k->config->n_storages; i++) {
+                const StorageConfig *s = k->config->storages[i];
+
+                if (belongs_on_record(s) && !find_row(rows, s))
+                        r = json_add(rows, s->id, TEXTS("source", storage_get_source(s)));
+                if (r >= 0 && strlist_has(&k->compared, s->id))
+                        r = json_add_bool01(json_get(rows, s->id), "compared", true);
+        }
+        json_object_object_foreach (k->pairs, pair, is_same) {
+                if (!json_object_get_boolean(is_same))
+                        json_object_object_del(same, pair);
+                else if (r >= 0)
+                        r = json_add_bool01(same, pair, true);
+        }
+        return r;
+}
+
+static int edit(Job *j, const char *text, size_t len, void *comparison, StrBuf *to, struct storaged_error *err)
+{
+        void *record = NULL;
+        int r = parse(text, len, &record) ?: apply(comparison, record);
+
+        (void) j, (void) err;
+        if (r >= 0)
+                strbuf_addf(to, "%s\n", json_text(record));
+        free_record(record);
+        return r;
+}
+
+/* Whether a storage was added or removed since the record was written; or was not compared yet. */
+static bool is_outdated(Core *c, bool counts_comparisons)
+{
+        json_object *rows = get_part(c, "storages");
+
+        if (!rows)
+                return false;
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (belongs_on_record(s) && !find_row(rows, s))
+                        return true;
+                if (counts_comparisons && can_compare(c, s) && !json_get(find_row(rows, s), "compared"))
+                        return true;
+        }
+        json_object_object_foreach (rows, id, row)
+                if (json_get(row, "compared") && !config_find(c->config, id))
+                        return true;
+        return false;
+}
+
+static int update(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(comparison_deinit) Comparison k = { .pairs = json_object_new_object() };
+        Core *c = job_get_core(j);
+        const char *text = c->config->text ?: "";
+        int r;
+
+        (void) data;
+        if (c->is_config_unknown || node_check_quorum(c, NULL, NULL) < 0)
+                return 0;
+        r = k.pairs ? config_parse(c->schema, text, strlen(text), &k.config) : -ENOMEM;
+        for (size_t i = 0; r >= 0 && i < k.config->n_storages; i++)
+                if (can_compare(c, k.config->storages[i]))
+                        r = compare_one(j, &k, k.config->storages[i]);
+        if (r < 0)
+                return error_oom(err);
+        return k.has_news || is_outdated(c, false) ? job_edit_file(j, &twins_file, edit, &k, err) : 0;
+}
+
+/* The delay lets the node that has changed storage.cfg do the work. Whoever needs the result asks for it sooner. */
+const Duty twins_duty = {
+        .name = "compare",
+        .id = "storages",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .delay_usec = 120 * USEC_PER_SEC,
+        .period_usec = 600 * USEC_PER_SEC,
+        .retry_first_usec = 60 * USEC_PER_SEC,
+        .retry_max_usec = 600 * USEC_PER_SEC,
+        .run = update,
+        .failure = "can't record which storages have the same volumes",
+};
+
+int job_twins_update(Job *j, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        /* Once for each storage.cfg: a storage that can't be compared must not delay every start. */
+        if (!str_eq(c->twins.digest, c->config->digest)) {
+                (void) snprintf(c->twins.digest, sizeof(c->twins.digest), "%s", c->config->digest);
+                if (is_outdated(c, true)) {
+                        c->twins.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
+                        duty_begin(c, &twins_duty);
+                }
+        }
+        while (r >= 0 && now_usec() < c->twins.wait_end_usec && duty_is_running(c, &twins_duty))
+                r = job_sleep(j, UPDATE_PAUSE_USEC, err);
+        return r;
+}

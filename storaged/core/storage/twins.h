@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Twins are storages that have the same volumes under different ids. Their definitions may show that, or one of them
+ * sees a file that the other has written. A shared storage remains a twin after its removal, since its leases remain.
+ */
+#include "core/config/cluster-file.h"
+#include "core/config/config.h"
+
+/*
+ * Appends the storage's own id and those of its twins: first the defined ones, in the order of storage.cfg, then the
+ * removed ones. It never touches a storage. 0 or -ENOMEM.
+ */
+int twins_list(Core *c, const char *storage, StrList *ret);
+/* The id itself, or if that storage was removed, the id of a twin that this node can use. Borrowed until a wait. */
+const char *twins_find_successor(Core *c, const char *storage);
+/* Brings the record up to date after a change of storage.cfg. After some seconds it stops waiting for that. */
+int job_twins_update(Job *j, struct storaged_error *err);
+
+extern const ClusterFileType twins_file;
+extern const Duty twins_duty;

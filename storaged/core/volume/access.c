@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A table says which rules apply to an intent. They are checked in the order of their bits. */
+#include "core/volume/access.h"
+
+#include <errno.h>
+
+enum {
+        NO_REWRITE = 1 << 0, /* no task is changing it */
+        NO_READER = 1 << 1,
+        NOT_FENCED = 1 << 2,
+        NO_RIVAL = 1 << 3,
+        NOT_SPLIT = 1 << 4,
+        NOT_ELSEWHERE = 1 << 5, /* it has no holder, or this node is one */
+        ALONE = 1 << 6,         /* it is not being migrated */
+        NOT_MOVING = 1 << 7,
+        NOT_OUTDATED = 1 << 8,
+
+        ACTIVATES = NO_REWRITE | NOT_FENCED | NO_RIVAL,
+        OURS = NO_RIVAL | NOT_SPLIT | NOT_ELSEWHERE,
+        CHANGES = NO_REWRITE | NO_READER | NOT_FENCED | OURS | ALONE | NOT_MOVING,
+};
+
+static const unsigned rules[VOLUME_INTENT_MAX] = {
+        [TO_RUN] = ACTIVATES | NOT_SPLIT | NOT_MOVING | NOT_OUTDATED,
+        [TO_TAKE_OVER] = ACTIVATES | NOT_MOVING | NOT_OUTDATED,
+        [TO_VIEW] = ACTIVATES | OURS,
+        [TO_VIEW_SNAPSHOT] = NO_REWRITE | NOT_FENCED,
+        [TO_RELEASE] = NO_REWRITE,
+        [TO_COPY] = NO_REWRITE,
+        [TO_CHANGE] = CHANGES,
+        [TO_CHANGE_LIVE] = CHANGES,
+        [TO_MIGRATE] = NO_REWRITE | NOT_MOVING | NOT_OUTDATED,
+        [TO_SHARE] = NO_REWRITE | NOT_FENCED | OURS | ALONE,
+        [TO_MANAGE] = NO_REWRITE,
+        /* A guest that has its lease must not stay paused: not even on a fenced node, whose storage decides. */
+        [TO_RESUME] = NOT_ELSEWHERE,
+        [TO_GROW] = NOT_ELSEWHERE,
+};
+
+/* --- holds */
+
+/* A guest's start and the steps of its snapshot come before a copy, which can be repeated. */
+unsigned volume_access_get_voided(const VolumeAccess *a)
+{
+        if (a->intent == TO_TAKE_OVER)
+                return 1u << HOLD_READ | 1u << HOLD_REWRITE;
+        if (a->has_hold && (rules[a->intent] & NO_READER))
+                return 1u << HOLD_READ | 1u << HOLD_READ_CONSTANT;
+        return a->intent == TO_RUN && !a->is_move ? 1u << HOLD_READ : 0;
+}
+
+int volume_access_check_holds(const Holds *holds, const char *volid, const VolumeAccess *a, struct storaged_error *err)
+{
+        const char *rewriter = holds->of[HOLD_REWRITE].node;
+        enum hold_kind reader = holds->of[HOLD_READ].node[0] ? HOLD_READ : HOLD_READ_CONSTANT;
+        bool minds_other_nodes = a->intent != TO_TAKE_OVER && a->intent != TO_RELEASE;
+
+        if (!(rules[a->intent] & NO_REWRITE))
+                return 0;
+        if (holds->of[HOLD_SNAPSHOTS].node[0] && !a->has_hold)
+                return error_set(err, -EBUSY,
+                                 "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`",
+                                 volid);
+        if (str_eq(rewriter, a->node) && !str_eq(holds->of[HOLD_REWRITE].operation, "import"))
+                return error_set(err, -EBUSY,
+                                 "volume '%s': a task is deleting one of its snapshots, or reclaiming its space: wait "
+                                 "for it to finish",
+                                 volid);
+        if (*rewriter && (minds_other_nodes || str_eq(rewriter, a->node)))
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish",
+                                 volid, holds->of[HOLD_REWRITE].operation, rewriter);
+        if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_hold)
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is being read by a task (%s) on node '%s': wait for it to finish, or "
+                                 "stop it",
+                                 volid, holds->of[reader].operation, holds->of[reader].node);
+        return 0;
+}
+
+/* --- the other rules */
+
+static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+{
+        const unsigned rule = rules[a->intent];
+        const Lease *l = &v->lease;
+
+        if ((rule & NOT_FENCED) && (rule & ALONE) && v->is_fenced)
+                return error_set(err, -EBUSY, "can't change volume '%s': node '%s' is fenced; use another node",
+                                 v->volid, a->node);
+        if ((rule & NOT_FENCED) && v->is_fenced)
+                return error_set(
+                        err, -EBUSY,
+                        "can't activate volume '%s': node '%s' is fenced; reboot it, then run `pvesm unfence %s` "
+                        "on another node",
+                        v->volid, a->node, a->node);
+        if ((rule & NO_RIVAL) && v->rival.code < 0)
+                return error_set(err, v->rival.code, "%s", v->rival.text);
+        if (((rule & NOT_SPLIT) && l->is_split) ||
+            ((rule & NOT_ELSEWHERE) && lease_is_held(l) && !lease_holds(l, a->node)))
+                return lease_refuse(l, err);
+        if ((rule & ALONE) && ticket_is_for(&v->ticket, l))
+                return error_set_param(err, -EBUSY, "volume", "volume '%s' is being migrated from node '%s' to '%s'",
+                                       v->volid, v->ticket.source, v->ticket.target);
+        return (rule & ALONE) && lease_is_shared(l) ? lease_refuse(l, err) : 0;
+}
+
+static int check_mark(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+{
+        enum mark_state state = a->is_move ? MARK_NONE : v->mark.state;
+
+        if (state == MARK_NONE || !(rules[a->intent] & (state == MARK_MOVED ? NOT_OUTDATED : NOT_MOVING)))
+                return 0;
+        if (state == MARK_MOVED)
+                return error_set(err, -EBUSY,
+                                 "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
+                                 "to use the old data",
+                                 v->mark.volume, v->mark.to);
+        /* The node that was moving it has failed, and the guest starts elsewhere. Without the lease it can't switch. */
+        if (state == MARK_MOVING && lease_is_held(&v->lease) && !str_eq(a->node, v->mark.node) &&
+            (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->mark.node)))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
+                         v->mark.volume, v->mark.node, mark_state_to_string(state));
+}
+
+/* --- what is particular to an intent */
+
+static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+{
+        const Lease *l = &v->lease;
+        bool is_holder = lease_holds(l, a->node);
+        int r;
+
+        if (v->is_shared_disk)
+                return ACCESS_GRANT;
+        if (!lease_is_held(l) && a->mode == MODE_SHARED)
+                return error_set_param(err, -EINVAL, "mode",
+                                       "volume '%s' can only be shared under a migration ticket: run `pvesm "
+                                       "migrate prepare` on the node that holds it",
+                                       v->volid);
+        if (!lease_is_held(l))
+                return ACCESS_TAKE;
+        if (a->intent == TO_TAKE_OVER && (!is_holder || lease_is_shared(l)))
+                return ACCESS_TAKE_OVER;
+        /* A guest must not start on a volume that the recovery is about to deactivate. */
+        if (is_holder && a->is_new_guest && ticket_next(&v->ticket, l, a->node, NULL, 0) == TICKET_LEAVE)
+                return lease_refuse(l, err);
+        if (is_holder)
+                return ACCESS_GRANT;
+        r = ticket_admit(&v->ticket, l, a->node, a->now_s, err);
+        if (r < 0)
+                return r;
+        if (a->mode == MODE_EXCLUSIVE)
+                return error_set_param(err, -EBUSY, "mode",
+                                       "volume '%s' is being migrated from node '%s': it can only be "
+                                       "shared until the migration is committed",
+                                       v->volid, v->ticket.source);
+        return lease_is_shared(l) ? lease_refuse(l, err) : ACCESS_JOIN;
+}
+
+int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+{
+        const bool is_holder = lease_holds(&v->lease, a->node);
+        int r;
+
+        if (a->intent == TO_RESUME && v->is_shared_disk)
+                return ACCESS_GRANT;
+        if (a->intent == TO_RESUME && lease_is_held(&v->lease) && !is_holder)
+                return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
+                                 v->volid);
+        r = volume_access_check_holds(&v->holds, v->volid, a, err) ?: check_lease(v, a, err) ?: check_mark(v, a, err);
+        if (r < 0)
+                return r;
+        if (a->intent == TO_RUN || a->intent == TO_TAKE_OVER)
+                return next_to_run(v, a, err);
+        if (a->intent == TO_CHANGE_LIVE && !is_holder)
+                return error_set_param(err, -EBUSY, "volume",
+                                       "volume '%s' is not active on node '%s': activate it first", v->volid, a->node);
+        if (a->intent == TO_RELEASE && is_holder && ticket_is_for(&v->ticket, &v->lease))
+                return error_set_param(err, -EBUSY, "volume",
+                                       "volume '%s' is being migrated from node '%s' to '%s' "
+                                       "(%s): commit or abort the migration first",
+                                       v->volid, v->ticket.source, v->ticket.target,
+                                       ticket_state_to_string(v->ticket.state));
+        if (a->needs_lease && !is_holder && !v->is_local)
+                return error_set(err, -ENOLCK,
+                                 "this node has no lease of volume '%s': activate it if no other node has used it",
+                                 v->volid);
+        return ACCESS_GRANT;
+}

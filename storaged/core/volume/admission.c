@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What surrounds the worker's part of an operation: before it the lock, the decision and the hold; after it, what is
+ * left to do in the records. Each function here is the job of one step of volume.c.
+ */
+#include "core/volume/activation.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "base/guard.h"
+#include "base/log.h"
+#include "core/config/traits.h"
+#include "core/job/task.h"
+#include "core/storage/twins.h"
+#include "core/volume/unleased.h"
+
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+/* --- the lock and the decision */
+
+static enum volume_intent get_intent(const VolumeJob *v)
+{
+        const char *step = json_get_string(v->args, "step");
+        bool is_snapshot = json_get(v->args, "snapshot");
+
+        if (volume_op_has(v->op, OP_WRITES))
+                return volume_op_has(v->op, OP_LIVE) ? TO_CHANGE_LIVE : TO_CHANGE;
+        if (volume_op_has(v->op, OP_READS))
+                return TO_COPY;
+        if (v->op == &volume_ops[VOLUME_DEACTIVATE] && !is_snapshot)
+                return TO_RELEASE;
+        if (str_eq(step, "prepare"))
+                return TO_MIGRATE;
+        if (str_eq(step, "share") || str_eq(step, "unshare-and-hold"))
+                return TO_SHARE;
+        if (v->op != &volume_ops[VOLUME_ACTIVATE])
+                return TO_MANAGE;
+        if (is_snapshot)
+                return TO_VIEW_SNAPSHOT;
+        if (str_eq(json_get_string(v->args, "mode"), "read-only"))
+                return TO_VIEW;
+        return json_get_bool(v->args, "force", false) ? TO_TAKE_OVER : TO_RUN;
+}
+
+static void describe_access(VolumeJob *v)
+{
+        const char *mode = json_get_string(v->args, "mode");
+        VolumeAccess *a = &v->access;
+
+        a->intent = get_intent(v);
+        a->node = v->core->node;
+        a->now_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+        a->mode = str_eq(mode, "shared") ? MODE_SHARED : str_eq(mode, "exclusive") ? MODE_EXCLUSIVE : MODE_ANY;
+        a->is_new_guest = json_get(v->args, "reclaim");
+}
+
+int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        VolumeJob *v = request;
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        bool has_volume = volume_op_has(v->op, OP_VOLUME);
+        int r = 0;
+
+        (void) ret;
+        if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
+                if (has_volume && s && s->is_shared)
+                        r = job_twins_update(j, err);
+                r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
+        }
+        if (r < 0 || !has_volume)
+                return r;
+        r = job_read_records(j, v->volid, &v->records, err);
+        describe_access(v);
+        /* An activation decides after the guests' guard, whose refusals name the guest. */
+        return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
+}
+
+int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        unsigned kinds = volume_access_get_voided(&v->access);
+        bool has_any = v->records->holds.has_abandoned;
+
+        assert(v->lock);
+        for (enum hold_kind kind = 0; kind < HOLD_KIND_MAX; kind++)
+                has_any |= (kinds & 1u << kind) && v->records->holds.of[kind].node[0];
+        return has_any ? job_holds_void(j, v->volid, kinds, v->lock, err) : 0;
+}
+
+/* --- changes */
+
+/* A merge keeps its lock unless it has the lease. Thin disks can't wait for hours to grow, so there it takes one. */
+static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        VolumeRecords *records = v->records;
+
+        if (records->is_shared_disk)
+                return 0;
+        if (!lease_is_held(&records->lease) && storage_get_volume_group(config_find(v->core->config, v->storage)) &&
+            str_ends_with(v->volname, ".qcow2")) {
+                lease_take(&records->lease, records->ids[records->home].volid, v->core->node,
+                           clock_usec(CLOCK_REALTIME));
+                v->merge.is_borrowed = true;
+        }
+        v->merge.is_leased = lease_is_held(&records->lease);
+        return v->merge.is_borrowed ? job_store_records(j, records, RECORDS_LEASE, v->lock, err) : 0;
+}
+
+int volume_change_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        VolumeJob *v = request;
+        int r = job_unleased_remove_devices(j, v, err);
+
+        (void) ret;
+        assert(v->lock && v->records);
+        if (r >= 0 && v->op != &volume_ops[VOLUME_CHECK_ROLLBACK])
+                r = volume_job_void_holds(j, v, err);
+        if (r >= 0 && volume_op_has(v->op, OP_MERGES))
+                r = prepare_merge(j, v, err);
+        if (r < 0 || (volume_op_has(v->op, OP_LOCKED) && !v->merge.is_leased))
+                return r;
+        if (hold_new(v->core, v->volid, HOLD_REWRITE, v->op->name, &v->hold) < 0)
+                return error_oom(err);
+        r = job_hold_publish(j, v->hold, v->lock, err);
+        if (!volume_op_has(v->op, OP_LOCKED))
+                v->lock = cluster_lock_release(v->lock);
+        return r;
+}
+
+/* The volume no longer exists under its name. */
+static int forget(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        VolumeRecords *records = v->records;
+        int r = job_store_records(j, records, RECORDS_NO_MARK, v->lock, err);
+
+        if (r >= 0 && records->is_shared_disk) {
+                records->is_shared_disk = false;
+                r = job_store_records(j, records, RECORDS_SHARED_DISK, v->lock, err);
+        }
+        return r ?: activation_leave(j, v, err);
+}
+
+int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        VolumeJob *v = request;
+        int r = v->hold ? job_hold_finish(j, v->hold, err) : 0;
+
+        (void) ret;
+        v->hold = hold_free(v->hold);
+        if (!v->lock) /* a worker that died while it merged has left the volume active */
+                return r;
+        /* The lock and the lease have vouched for the change, whatever became of its hold. */
+        if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
+                log_warning("%s", why.text);
+        return v->merge.is_borrowed ? activation_leave(j, v, err) : 0;
+}
+
+/* --- copies and exports */
+
+static int get_ctime(Job *j, const VolumeJob *v, int64_t *ret, struct storaged_error *err)
+{
+        AUTO_JSON *row = NULL;
+        int r = job_volume(j, &(VolumeCall) { VOLUME_STAT, v->storage, v->volname }, &row, err);
+
+        *ret = json_get_int(row, "ctime", 0);
+        return r;
+}
+
+/* Without quorum a volume can still be rescued, but nobody can be told. */
+static bool is_cut_off(int r)
+{
+        return r == -EROFS || r == -EACCES || r == -EPERM || r == -ENOTCONN || r == -ENOSPC ||
+               (r < 0 && r != -ECANCELED && guard_get_silence_usec() > 0);
+}
+
+/* A ctime has whole seconds, so a write in the same second would not show. */
+static int note_ctime(Job *j, VolumeJob *v, bool may_be_in_use, struct storaged_error *err)
+{
+        int r = get_ctime(j, v, &v->source_ctime, err);
+        int64_t now = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
+
+        return r >= 0 && may_be_in_use && v->source_ctime >= now - 1 ? job_sleep(j, USEC_PER_SEC, err) : r;
+}
+
+int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        VolumeJob *v = request;
+        Task *task = v->task ?: job_get_task(j);
+        const StorageConfig *s;
+        bool may_be_in_use;
+        int r;
+
+        assert(v->hold);
+        if (!v->is_disk)
+                return 0;
+        r = volume_job_admit(j, v, ret, err) ?: job_hold_publish(j, v->hold, v->lock, err);
+        v->lock = cluster_lock_release(v->lock);
+        if (r < 0 && !is_cut_off(r))
+                return r;
+        if (json_get(v->args, "snapshot"))
+                return 0;
+        /* A guest, or a node that does not see the hold, may write. Only a file shows afterwards whether it has. */
+        may_be_in_use = r < 0 || lease_is_held(&v->records->lease) || v->records->is_shared_disk;
+        s = config_find(v->core->config, v->storage);
+        if (s && s->type && s->type->naming == STORAGED_NAMING_FILE)
+                return may_be_in_use || (s->is_shared && !volume_locks_are_agreed(v->core))
+                               ? note_ctime(j, v, may_be_in_use, err)
+                               : 0;
+        if (task && may_be_in_use)
+                task_log(task, "volume '%s' may be in use: the result is only consistent if nothing writes to it",
+                         v->volid);
+        return 0;
+}
+
+int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        VolumeJob *v = request;
+        int64_t ctime = v->source_ctime;
+        int r = v->failure.code == 0 && ctime != 0 ? get_ctime(j, v, &ctime, err) : 0;
+
+        (void) ret;
+        if (r >= 0 && ctime != v->source_ctime)
+                hold_set_void(v->hold);
+        return job_hold_finish(j, v->hold, err) ?: r;
+}
+
+int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
+                          struct storaged_error *err)
+{
+        AUTO(freep) char *volid = NULL;
+        Holds holds = { 0 };
+        int r;
+
+        if (str_printf(&volid, "%s:%s", storage, volname) < 0 || holds_find_here(c, volid, &holds) < 0)
+                return error_oom(err);
+        r = volume_access_check_holds(&holds, volid, &(VolumeAccess) { TO_CHANGE, c->node }, err);
+        if (r < 0)
+                return r;
+        return hold_new(c, volid, HOLD_SNAPSHOTS, "snapshot", ret) < 0 ? error_oom(err) : 0;
+}

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A record is {"volume", "node", "kind", "operation"}. Its name begins with a digest of the volume's name. */
+#include "core/volume/hold.h"
+
+#include <inttypes.h>
+
+#include "cluster/membership.h"
+#include "core/storage/twins.h"
+#include "wire/json-build.h"
+
+static const char *const kind_names[HOLD_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
+
+struct VolumeHold {
+        VolumeHold *next;
+        Core *core;
+        char *volid;
+        char *record; /* its name, or NULL */
+        const char *operation;
+        enum hold_kind kind;
+        bool is_void;
+};
+
+/* The holds of one volume, under any of its ids. */
+typedef struct Search {
+        const char *volname; /* canonical */
+        char digest[DIGEST_SHA1_HEX];
+        StrList storages;
+        bool is_shared;
+        RecordList records; /* of other nodes */
+} Search;
+
+static void search_deinit(Search *s)
+{
+        strlist_deinit(&s->storages);
+        record_list_deinit(&s->records);
+}
+
+static int search_init(Search *s, Core *c, const char *volid)
+{
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *config;
+        int r = volid_split(volid, storage, &s->volname, NULL);
+
+        if (r < 0)
+                return r;
+        config = config_find(c->config, storage);
+        s->is_shared = !config || config->is_shared;
+        s->volname = volname_canonical(s->volname);
+        digest_sha1_hex(s->volname, strlen(s->volname), s->digest);
+        return twins_list(c, storage, &s->storages);
+}
+
+static bool search_matches(const Search *s, const char *volid)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, NULL) >= 0 && strlist_has(&s->storages, storage) &&
+               str_eq(volname_canonical(volname), s->volname);
+}
+
+static int load_records(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        Search *s = data;
+        int r = record_list_names(&c->paths, RECORD_HOLD, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO_JSON *o = NULL;
+
+                if (str_skip(names.items[i], s->digest))
+                        r = record_load(&c->paths, RECORD_HOLD, names.items[i], &o, err);
+                if (!o || str_eq(json_get_string(o, "node"), c->node) ||
+                    !search_matches(s, json_get_string(o, "volume")))
+                        continue;
+                if (VEC_PUSH(&s->records, ((RecordEntry) { .name = TAKE(names.items[i]), .data = TAKE(o) })) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+static int job_search(Job *j, const char *volid, Search *s, struct storaged_error *err)
+{
+        if (search_init(s, job_get_core(j), volid) < 0)
+                return error_oom(err);
+        return s->is_shared ? job_aside(j, load_records, s, err) : 0;
+}
+
+/* A kind of a later release forbids the most. */
+static enum hold_kind get_kind(json_object *record)
+{
+        for (enum hold_kind kind = 0; kind < HOLD_KIND_MAX; kind++)
+                if (str_eq(json_get_string(record, "kind"), kind_names[kind]))
+                        return kind;
+        return HOLD_REWRITE;
+}
+
+static bool is_abandoned(const Core *c, json_object *record)
+{
+        const Member *m = membership_find(c->members, json_get_string(record, "node"));
+
+        return !m || !m->is_online;
+}
+
+/* --- for those who want the volume */
+
+static void note(Holds *holds, enum hold_kind kind, const char *node, const char *operation)
+{
+        (void) snprintf(holds->of[kind].node, sizeof(holds->of[kind].node), "%s", node);
+        (void) snprintf(holds->of[kind].operation, sizeof(holds->of[kind].operation), "%s", operation);
+}
+
+int holds_find_here(Core *c, const char *volid, Holds *ret)
+{
+        AUTO(search_deinit) Search s = { 0 };
+        int r = c->holds ? search_init(&s, c, volid) : 0;
+
+        for (const VolumeHold *h = c->holds; r >= 0 && h; h = h->next)
+                if (search_matches(&s, h->volid))
+                        note(ret, h->kind, c->node, h->operation);
+        return r;
+}
+
+int job_holds_find(Job *j, const char *volid, Holds *ret, struct storaged_error *err)
+{
+        AUTO(search_deinit) Search s = { 0 };
+        int r = job_search(j, volid, &s, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (e, &s.records) {
+                if (is_abandoned(job_get_core(j), e->data))
+                        ret->has_abandoned = true;
+                else
+                        note(ret, get_kind(e->data), json_get_string(e->data, "node"),
+                             json_get_string(e->data, "operation"));
+        }
+        return holds_find_here(job_get_core(j), volid, ret) < 0 ? error_oom(err) : 0;
+}
+
+int job_holds_void(Job *j, const char *volid, unsigned kinds, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO(search_deinit) Search s = { 0 };
+        const Core *c = job_get_core(j);
+        int r = job_search(j, volid, &s, err);
+
+        VEC_EACH (e, &s.records)
+                if (r >= 0 && ((kinds & 1u << get_kind(e->data)) || is_abandoned(c, e->data)))
+                        r = job_record_remove(j, RECORD_HOLD, e->name, lock, err);
+        for (VolumeHold *h = c->holds; r >= 0 && h; h = h->next)
+                h->is_void |= (kinds & 1u << h->kind) && search_matches(&s, h->volid);
+        return r;
+}
+
+/* --- for the task that has it */
+
+int hold_new(Core *c, const char *volid, enum hold_kind kind, const char *operation, VolumeHold **ret)
+{
+        AUTO(freep) char *copy = strdup(volid);
+        VolumeHold *h = copy ? malloc(sizeof(*h)) : NULL;
+
+        if (!h)
+                return -ENOMEM;
+        *h = (VolumeHold) { .next = c->holds, .core = c, .volid = TAKE(copy), .operation = operation, .kind = kind };
+        *ret = c->holds = h;
+        return 0;
+}
+
+VolumeHold *hold_free(VolumeHold *h)
+{
+        VolumeHold **link;
+
+        if (!h)
+                return NULL;
+        for (link = &h->core->holds; *link != h;)
+                link = &(*link)->next;
+        *link = h->next;
+        if (h->record && !h->core->is_stopping)
+                duty_want(h->core, &hold_duty, 0);
+        free(h->record);
+        free(h->volid);
+        free(h);
+        return NULL;
+}
+
+int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO_JSON *o = TEXTS("volume", h->volid, "node", h->core->node, "kind", kind_names[h->kind], "operation",
+                             h->operation);
+        AUTO(search_deinit) Search s = { 0 };
+        int r;
+
+        h->is_void = false;
+        if (!o || search_init(&s, h->core, h->volid) < 0)
+                return error_oom(err);
+        if (!s.is_shared)
+                return 0;
+        if (str_printf(&h->record, "%s-%s-%" PRIu64, s.digest, h->core->node, clock_usec(CLOCK_REALTIME)) < 0)
+                return error_oom(err);
+        r = job_record_write(j, RECORD_HOLD, h->record, o, lock, err);
+        if (r < 0) {
+                free(TAKE(h->record));
+                duty_want(h->core, &hold_duty, 0); /* it may have been written all the same */
+        }
+        return r;
+}
+
+void hold_set_void(VolumeHold *h)
+{
+        h->is_void = true;
+}
+
+int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err)
+{
+        if (h->record) {
+                AUTO_JSON *o = NULL;
+                /* The removal needs quorum, so it shows that what was read is current. */
+                int r = job_record_read(j, RECORD_HOLD, h->record, &o, err)
+                                ?: job_record_remove(j, RECORD_HOLD, h->record, NULL, err);
+
+                if (r < 0)
+                        return r;
+                h->is_void |= !o;
+                free(TAKE(h->record));
+        }
+        if (h->is_void)
+                return error_set(err, -ESTALE,
+                                 "volume '%s' was activated or changed while this task used it: stop its guest, and "
+                                 "try again",
+                                 h->volid);
+        return 0;
+}
+
+/* --- what a crash has left */
+
+static bool is_in_use(const Core *c, const char *record)
+{
+        for (const VolumeHold *h = c->holds; h; h = h->next)
+                if (str_eq(h->record, record))
+                        return true;
+        return false;
+}
+
+static int remove_leftovers(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        const Core *c = job_get_core(j);
+        int r = job_record_list(j, RECORD_HOLD, &records, err);
+
+        (void) data;
+        VEC_EACH (e, &records)
+                if (r >= 0 && str_eq(json_get_string(e->data, "node"), c->node) && !is_in_use(c, e->name))
+                        r = job_record_remove(j, RECORD_HOLD, e->name, NULL, err);
+        return r;
+}
+
+const Duty hold_duty = {
+        .name = "release",
+        .id = "holds",
+        .wake_on = DUTY_ON_READY,
+        .run = remove_leftovers,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 5 * USEC_PER_SEC,
+};

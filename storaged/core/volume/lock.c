@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The order is: the volume, its storage, and then its volume group or LUN. So nobody holds a storage's lock while
+ * waiting for a busy volume. Twins are locked in the order of storage.cfg.
+ */
+#include "core/volume/lock.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/storage/group.h"
+#include "core/storage/twins.h"
+#include "wire/volname.h"
+
+typedef struct LockPlan {
+        StrList names;
+        bool is_local; /* those are */
+        char *device;  /* the cluster lock of the volume group or LUN; or NULL */
+} LockPlan;
+
+static void plan_deinit(LockPlan *p)
+{
+        strlist_deinit(&p->names);
+        free(p->device);
+}
+
+/* An offline member counts, since it may come back as it was. */
+bool volume_locks_are_agreed(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-locks", false))
+                        return false;
+        return membership_is_cluster(c->members) && membership_is_settled(c->members);
+}
+
+static int add_names(LockPlan *p, const StrList *storages, const char *volname)
+{
+        for (size_t i = 0; i < storages->n; i++) {
+                AUTO(freep) char *name = NULL;
+                int r = volname ? str_printf(&name, VOLUME_LOCK_PREFIX "%s:%s", storages->items[i], volname)
+                                : str_printf(&name, "storage-%s", storages->items[i]);
+
+                if (r >= 0 && volname)
+                        cluster_lock_fit_name(name);
+                if (r < 0 || strlist_adds(&p->names, name) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int plan(Core *c, const char *storage, const char *volname, enum lock_scope scope, LockPlan *ret)
+{
+        AUTO(strlist_deinit) StrList twins = STRLIST_INIT, storages = STRLIST_INIT;
+        const StorageConfig *own = config_find(c->config, storage);
+        bool has_own_lock;
+        int r = *volname ? twins_list(c, storage, &twins) : strlist_adds(&twins, storage);
+
+        ret->is_local = own && !own->is_shared;
+        /* Without Corosync, nobody knows which nodes share the cluster directory. */
+        has_own_lock = *volname && (ret->is_local || membership_is_cluster(c->members));
+        for (size_t i = 0; r >= 0 && i < twins.n; i++) {
+                const StorageConfig *s = config_find(c->config, twins.items[i]);
+
+                if (!s || s->is_shared == ret->is_local)
+                        continue;
+                has_own_lock &= storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS);
+                r = strlist_adds(&storages, s->id);
+        }
+        if (r >= 0 && storages.n == 0)
+                r = strlist_adds(&storages, storage);
+        if (r >= 0 && has_own_lock)
+                r = add_names(ret, &storages, volname_canonical(volname));
+        if (r < 0 || (has_own_lock && scope == LOCK_VOLUME && (ret->is_local || volume_locks_are_agreed(c))))
+                return r;
+        return add_names(ret, &storages, NULL) ?: group_name_lock(c, storage, volname, &ret->device);
+}
+
+int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
+                    struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *first = NULL;
+        AUTO(plan_deinit) LockPlan p = { 0 };
+        const char *colon = strchrnul(volid, ':');
+        AUTO(freep) char *storage = strndup(volid, (size_t) (colon - volid));
+
+        if (!storage || plan(job_get_core(j), storage, *colon ? colon + 1 : "", scope, &p) < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < p.names.n + (p.device != NULL); i++) {
+                ClusterLock *next = NULL;
+                int r = i < p.names.n ? job_lock(j, p.names.items[i], p.is_local, wait_usec, &next, err)
+                                      : job_lock(j, p.device, false, wait_usec, &next, err);
+
+                if (r < 0)
+                        return r;
+                if (first)
+                        cluster_lock_couple(first, next);
+                else
+                        first = next;
+        }
+        *ret = TAKE(first);
+        return 0;
+}

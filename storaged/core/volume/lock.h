@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The lock under which a volume's records and data change. */
+#include "core/job/job.h"
+
+#define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
+
+enum lock_scope {
+        LOCK_VOLUME,  /* other volumes need not wait */
+        LOCK_STORAGE, /* also the names of the storage's volumes, and the metadata of its group */
+};
+
+/*
+ * Takes all locks that this needs, under all ids of the storage; cluster_lock_release(*ret) releases them together.
+ * With LOCK_STORAGE, `volid` may be just the storage.
+ */
+int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
+                    struct storaged_error *err);
+/* Whether all members are known to respect the locks and holds of volumes. Before 0.4.0 they locked only storages. */
+bool volume_locks_are_agreed(const Core *c);

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each id of a volume has its own files, because nodes of earlier releases look only under the id that they were given.
+ * Reading merges them into one lease. Writing adds this node under one id, and removes a holder under all of them.
+ */
+#include "core/volume/records.h"
+
+#include <assert.h>
+
+#include "core/nodes/fenced.h"
+#include "core/storage/twins.h"
+#include "core/volume/shared-disk.h"
+
+#define SET_TEXT(to, text) ((void) snprintf(to, sizeof(to), "%s", text))
+#define EACH_ID(id, v) for (VolumeId *id = (v)->ids; id < (v)->ids + (v)->n_ids; id++)
+
+static int locate_lease(const Paths *p, const VolumeRecords *v, const VolumeId *id, char **ret)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(id->volid, storage, &volname, NULL)
+                       ?: lease_path(p, storage, volname, v->is_local && !id->is_foreign, ret);
+}
+
+static bool was_holder(const VolumeId *id, const char *node)
+{
+        return *node && (str_eq(id->holders[0], node) || str_eq(id->holders[1], node));
+}
+
+/* --- reading */
+
+static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList twins = STRLIST_INIT;
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *own;
+        const char *volname;
+        VolumeRecords *v;
+        int r = volid_split(volid, storage, &volname, err);
+
+        if (r < 0)
+                return r;
+        if (twins_list(c, storage, &twins) < 0 || !(v = calloc(1, sizeof(*v) + (twins.n + 1) * sizeof(VolumeId))))
+                return error_oom(err);
+        own = config_find(c->config, storage);
+        v->is_local = own && !own->is_shared;
+        SET_TEXT(v->volid, volid);
+        SET_TEXT(v->ids[0].volid, volid);
+        v->n_ids = 1;
+        for (size_t i = 0; i < twins.n; i++) {
+                const StorageConfig *s = config_find(c->config, twins.items[i]);
+                VolumeId *id = &v->ids[v->n_ids];
+                bool is_local = s && !s->is_shared;
+
+                if (str_eq(twins.items[i], storage) || (is_local && !v->is_local))
+                        continue;
+                (void) snprintf(id->volid, sizeof(id->volid), "%s:%s", twins.items[i], volname);
+                id->is_removed = !s;
+                id->is_foreign = is_local != v->is_local;
+                v->n_ids++;
+        }
+        *ret = v;
+        return 0;
+}
+
+/* A ticket of a later lease makes the others void. */
+static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Ticket t = TICKET_INIT;
+        int r = ticket_path(p, id->volid, &path) < 0 ? error_oom(err) : ticket_load(path, id->volid, &t, err);
+
+        if (r < 0)
+                return r;
+        SET_TEXT(id->volid, t.volume); /* it may know the template of a linked clone */
+        if (id == v->ids || t.generation > v->ticket.generation) {
+                v->ticket = t;
+                v->home = (size_t) (id - v->ids);
+        }
+        return 0;
+}
+
+static int load_lease(const Core *c, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Lease l = LEASE_INIT;
+        int r = locate_lease(&c->paths, v, id, &path) < 0
+                        ? error_oom(err)
+                        : lease_load_for(path, id->volid, v->ticket.generation, &l, err);
+
+        if (r < 0)
+                return r;
+        if (id->is_foreign) {
+                if (lease_is_held(&l) && !lease_holds(&l, c->node))
+                        (void) lease_refuse(&l, &v->rival);
+                return 0;
+        }
+        SET_TEXT(id->volid, l.volume);
+        SET_TEXT(id->holders[0], l.node);
+        SET_TEXT(id->holders[1], l.partner);
+        if (id == v->ids || (lease_is_held(&l) && !lease_is_held(&v->lease))) {
+                v->lease = l;
+        } else if (lease_is_held(&l) && lease_merge(&v->lease, &l, v->ticket.generation) < 0) {
+                id->is_foreign = true;
+                (void) lease_refuse(&l, &v->rival);
+        }
+        return 0;
+}
+
+static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
+{
+        AUTO(mark_deinit) Mark m = { 0 };
+        AUTO(freep) char *path = NULL;
+        int r = mark_path(p, id->volid, v->is_local, &path) < 0 ? error_oom(err) : mark_load(path, &m, err);
+
+        if (r < 0 || m.state == MARK_NONE)
+                return r;
+        /* A move between two storages shows that they are no longer twins. */
+        if (id != v->ids && !id->is_removed && (volid_is_same(m.from, v->volid) || volid_is_same(m.to, v->volid)))
+                return 0;
+        id->has_mark = true;
+        if (v->mark.state != MARK_NONE)
+                return 0;
+        v->mark.state = m.state;
+        v->is_moving = m.state != MARK_MOVED;
+        SET_TEXT(v->mark.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
+        SET_TEXT(v->mark.to, m.to ?: "?");
+        SET_TEXT(v->mark.node, m.node);
+        return 0;
+}
+
+static int load_marks(Core *c, void *data, struct storaged_error *err)
+{
+        VolumeRecords *v = data;
+        int r = 0;
+
+        EACH_ID (id, v)
+                if (r >= 0 && !id->is_foreign)
+                        r = load_mark(&c->paths, v, id, err);
+        return r;
+}
+
+static int load_leases(Core *c, void *data, struct storaged_error *err)
+{
+        VolumeRecords *v = data;
+        int r = 0;
+
+        EACH_ID (id, v)
+                if (r >= 0 && !v->is_local)
+                        r = load_ticket(&c->paths, v, id, err);
+        EACH_ID (id, v)
+                if (r >= 0)
+                        r = load_lease(c, v, id, err);
+        v->lease.is_unsynced |= lease_holds(&v->lease, c->node) && !was_holder(&v->ids[v->home], c->node);
+        return r;
+}
+
+static int load_all(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *fenced = NULL;
+        VolumeRecords *v = data;
+        int r = load_leases(c, v, err) ?: load_marks(c, v, err);
+
+        if (r < 0 || v->is_local)
+                return r;
+        EACH_ID (id, v)
+                if (r == 0)
+                        r = shared_disk_get(&c->paths, id->volid, err);
+        v->is_shared_disk = r > 0;
+        /* If this can't be read, the storages still refuse a fenced node. */
+        v->is_fenced = r >= 0 && fenced_load(&c->paths, &fenced, NULL) >= 0 && fenced_has(fenced, c->node);
+        return r < 0 ? r : 0;
+}
+
+static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, struct storaged_error *err),
+                    VolumeRecords **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = records_new(job_get_core(j), volid, &v, err);
+
+        if (r >= 0)
+                r = job_aside(j, load, v, err);
+        if (r >= 0 && load == load_all)
+                r = job_holds_find(j, volid, &v->holds, err);
+        if (r >= 0)
+                *ret = TAKE(v);
+        return r;
+}
+
+int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        return job_read(j, volid, load_all, ret, err);
+}
+
+int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        return job_read(j, volid, load_leases, ret, err);
+}
+
+int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        return job_read(j, volid, load_marks, ret, err);
+}
+
+/* --- writing */
+
+typedef struct Storing {
+        VolumeRecords *records;
+        enum records_part part;
+        Fence fence;
+} Storing;
+
+/* Another node stays under the ids that it chose: an earlier release would never remove itself from any other. */
+static bool belongs_under(const VolumeRecords *v, const VolumeId *id, const char *node, const char *here)
+{
+        if (!str_eq(node, here))
+                return was_holder(id, node);
+        return id == &v->ids[v->home] || (was_holder(id, here) && !id->is_removed);
+}
+
+static int store_lease_under(const Core *c, const Storing *s, const VolumeId *id, struct storaged_error *err)
+{
+        const VolumeRecords *v = s->records;
+        AUTO(freep) char *path = NULL;
+        Lease part = v->lease;
+
+        SET_TEXT(part.volume, id->volid);
+        if (lease_is_shared(&part) && !belongs_under(v, id, v->lease.partner, c->node))
+                (void) lease_leave(&part, v->lease.partner);
+        if (!belongs_under(v, id, v->lease.node, c->node))
+                (void) lease_leave(&part, v->lease.node);
+        if (locate_lease(&c->paths, v, id, &path) < 0)
+                return error_oom(err);
+        return lease_store(path, &part, c->node, &s->fence, err);
+}
+
+/* A new holder is written before an old one is removed, so a crash in between leaves one too many, never none. */
+static int store_lease(const Core *c, const Storing *s, struct storaged_error *err)
+{
+        VolumeRecords *v = s->records;
+        const VolumeId *home = &v->ids[v->home];
+        bool is_holder = lease_holds(&v->lease, c->node);
+        int r = is_holder ? store_lease_under(c, s, home, err) : 0;
+
+        EACH_ID (id, v)
+                if (r >= 0 && id != home && !id->is_foreign && id->holders[0][0])
+                        r = store_lease_under(c, s, id, err);
+        return r < 0 || is_holder ? r : store_lease_under(c, s, home, err);
+}
+
+static int store_ticket(const Core *c, const Storing *s, struct storaged_error *err)
+{
+        VolumeRecords *v = s->records;
+        AUTO(freep) char *path = NULL;
+
+        (void) memcpy(v->ticket.volume, v->ids[v->home].volid, sizeof(v->ticket.volume));
+        if (ticket_path(&c->paths, v->ticket.volume, &path) < 0)
+                return error_oom(err);
+        return ticket_store(path, &v->ticket, &s->fence, err);
+}
+
+static int store(Core *c, void *data, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Storing *s = data;
+        VolumeRecords *v = s->records;
+        int r = cluster_lock_check_fence(&s->fence, &why);
+
+        if (r < 0)
+                return error_set(err, r, "volume '%s': %s", v->volid, why.text);
+        if (s->part == RECORDS_LEASE)
+                return store_lease(c, s, err);
+        if (s->part == RECORDS_TICKET)
+                return store_ticket(c, s, err);
+        EACH_ID (id, v) {
+                if (r >= 0 && (id == v->ids || !v->is_shared_disk))
+                        r = shared_disk_set(&c->paths, id->volid, v->is_shared_disk, &s->fence, err);
+        }
+        return r;
+}
+
+static int remove_marks(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)
+{
+        int r = 0;
+
+        EACH_ID (id, v)
+                if (r >= 0 && id->has_mark)
+                        r = job_record_remove(j, mark_get_kind(v->is_local), id->volid, lock, err);
+        return r;
+}
+
+int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,
+                      struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Storing s = { v, part };
+        int r;
+
+        assert(lock);
+        if (part == RECORDS_NO_MARK)
+                return remove_marks(j, v, lock, err);
+        r = cluster_lock_prove(lock, &s.fence, &why);
+        if (r < 0)
+                return error_set(err, r, "volume '%s': %s", v->volid, why.text);
+        r = job_aside(j, store, &s, err);
+        fence_deinit(&s.fence);
+        return r;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the records say about a volume, under all ids that its storage has or had (core/storage/twins.h). */
+#include "core/volume/hold.h"
+#include "core/volume/mark.h"
+#include "core/volume/ticket.h"
+
+/* One id of the volume, and what was found under it. */
+typedef struct VolumeId {
+        char volid[VOLID_MAX];
+        char holders[2][NODE_NAME_MAX];
+        bool has_mark;
+        bool is_removed; /* its storage */
+        bool is_foreign; /* its storage is shared and ours is not, so its lease is only read */
+} VolumeId;
+
+typedef struct VolumeRecords {
+        char volid[VOLID_MAX]; /* as the caller gave it */
+        Lease lease;
+        Ticket ticket;
+        struct {
+                enum mark_state state;
+                char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
+        } mark;
+        Holds holds;
+        struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */
+        bool is_local;               /* its storage is not shared */
+        bool is_moving, is_shared_disk;
+        bool is_fenced; /* this node is */
+        size_t home;    /* the id under which this node enters the lease: that of the ticket, or else the caller's */
+        size_t n_ids;
+        VolumeId ids[]; /* the caller's comes first */
+} VolumeRecords;
+
+/* The caller frees *ret. Each record is replaced atomically, but only the volume's lock keeps it from changing. */
+int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+/* The same, but only the lease and its ticket are read; or only the mark. */
+int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+
+enum records_part {
+        RECORDS_LEASE,
+        RECORDS_TICKET,
+        RECORDS_SHARED_DISK,
+        RECORDS_NO_MARK, /* removes the marks that were found */
+};
+
+/* Writes one part as it is in `v`, unless the volume's lock was lost. */
+int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,
+                      struct storaged_error *err);

@@ -1,0 +1,217 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A volume has one lease under all its ids, holds that all nodes see, and a lock of its own."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from harness import BUILD, main, qemu_reads, qemu_write, run, wait_until
+from release import ReleaseNode, release
+
+NAME = "100/vm-100-disk-0.qcow2"
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class OneWriter(ClusterfsTest):
+    node_class = ReleaseNode
+
+    def setUp(self):
+        super().setUp()
+        self.n1, self.n2, self.n3 = self.start_all()
+        self.pool = self.add("one")
+        self.volid = self.n1.d.alloc("one", 100, "vm-100-disk-0.qcow2", "8192")
+
+    def add(self, storage, path=None, *options):
+        path = path or f"{self.tmp}/{storage}"
+        os.makedirs(path, exist_ok=True)
+        self.n1.d.pvesm("add", "dir", storage, "--path", path, "--shared", "1", "--content", "images", "--force", *options)
+        self.wait_defined(storage, True)
+        return path
+
+    def wait_defined(self, storage, is_defined):
+        for n in self.nodes:
+            wait_until(lambda n=n: any(r["storage"] == storage for r in n.d.get("/storage")) == is_defined, f"{n.name} has the new storage.cfg")
+
+    def denied(self, node, text, *words):
+        self.cli_refused(node.d.pvesm(*words, check=False), text=text)
+
+    def holders(self, storage):
+        return [r["node"] for r in self.n2.d.get(self.n2.d.at(storage, "/holders"), volume=f"{storage}:{NAME}") if r["what"] == "lease"]
+
+    def records(self, kind):
+        return [path for path in Path(self.n2.pve, "priv/storaged", kind).rglob("*") if path.is_file()]
+
+    def restart(self, node, build):
+        node.d.stop()
+        node.build = build
+        node.start()
+        record = Path(self.n1.pve, f"priv/storaged/fencing/node-{node.name}.json")
+        wait_until(lambda: ("volume-locks" in json.loads(record.read_text(encoding="utf-8"))) == (build == BUILD), f"{node.name} has announced itself")
+
+    def test_all_ids_have_one_lease(self):
+        n1, n2, n3 = self.nodes
+        os.mkdir(self.tmp + "/bound")
+        run("mount", "--bind", self.pool, self.tmp + "/bound")
+        os.symlink(self.pool, self.tmp + "/linked")
+        n1.d.pvesm("activate", self.volid)
+        for storage, path in ("twin", self.pool + "//"), ("bound", None), ("linked", None):
+            self.add(storage, path)
+            for verb in ("activate",), ("free",), ("resize", "+1M"):
+                self.denied(n2, "is active on node 'n1'", verb[0], f"{storage}:{NAME}", *verb[1:])
+            self.assertEqual(self.holders(storage), ["n1"])
+
+        with self.subTest("a volume of the same name elsewhere is another one"):
+            for storage, *more in ("apart", None), ("beside", self.pool, "--content-dirs", "images=other"):
+                self.add(storage, *more)
+                other = n2.d.alloc(storage, 100, "vm-100-disk-0.qcow2")
+                n2.d.pvesm("activate", other)
+                n2.d.pvesm("free", other)
+
+        with self.subTest("a migration may use a different id in each step"):
+            n1.d.pvesm("migrate", "prepare", f"twin:{NAME}", "--target", "n2")
+            n2.d.pvesm("activate", f"bound:{NAME}")
+            self.denied(n3, "is active on node 'n1'", "activate", f"linked:{NAME}")
+            n1.d.pvesm("migrate", "commit", self.volid)
+            wait_until(lambda: not self.records("tickets"), "the migration has ended")
+            self.assertEqual(self.holders("one"), ["n2"])
+            n2.d.pvesm("deactivate", f"linked:{NAME}")
+            self.assertEqual(self.records("leases"), [])
+
+        with self.subTest("the lease outlives its storage, and is released under its old id"):
+            n1.d.pvesm("activate", self.volid)
+            for storage in "one", "twin", "bound", "linked":
+                n1.d.pvesm("remove", storage)
+            self.add("again", self.pool)
+            self.denied(n2, "is active on node 'n1'", "activate", f"again:{NAME}")
+            n1.d.pvesm("deactivate", self.volid)
+            n2.d.pvesm("activate", f"again:{NAME}")
+            n2.d.pvesm("deactivate", f"again:{NAME}")
+
+        with self.subTest("what a move has left is outdated under an id that was added by hand"):
+            n1.d.pvesm("move", f"again:{NAME}", "apart")
+            with open(n1.pve + "/storage.cfg", "a", encoding="utf-8") as f:
+                f.write(f"\ndir: hand\n\tpath {self.tmp}/bound\n\tshared 1\n\tcontent images\n")
+            self.wait_defined("hand", True)
+            self.denied(n2, "is outdated", "activate", f"hand:{NAME}")
+            n2.d.pvesm("unmark", f"hand:{NAME}")
+            n2.d.pvesm("activate", f"again:{NAME}")
+
+    def begin_copy(self):
+        d = self.n1.d
+        upid = d.post(d.at("one", "/content/" + NAME), target="two", bwlimit=16)
+        wait_until(lambda: "copy to" in d.task_log(upid), "the copy has begun")
+        return upid
+
+    def finish_copy(self, upid):
+        self.n1.d.pvesm("task", "limit", upid, "0")
+        return self.n1.d.wait_task(upid)["exitstatus"]
+
+    def test_a_copy_is_true_or_fails(self):
+        n1, n2, _ = self.nodes
+        path = n1.d.path(self.volid)
+        self.add("two")
+        self.add("twin", self.pool)
+        n1.d.pvesm("snapshot", "add", self.volid, "s1")
+        qemu_write(path, 0x22, 0, 8 << 20, "qcow2")
+
+        with self.subTest("changes wait, on every node and under every id"):
+            upid = self.begin_copy()
+            for n in n1, n2:
+                self.denied(n, "being read by a task (copy) on node 'n1'", "snapshot", "rollback", f"twin:{NAME}", "s1")
+                self.denied(n, "being read by a task", "free", self.volid)
+            self.assertEqual(self.finish_copy(upid), "OK")
+            self.assertTrue(qemu_reads(n1.d.path(f"two:{NAME}"), 0x22, 0, 8 << 20, "qcow2"))
+            n1.d.pvesm("free", f"two:{NAME}")
+
+        for n in n1, n2:
+            with self.subTest("a guest does not wait", node=n.name):
+                upid = self.begin_copy()
+                n.d.pvesm("activate", self.volid)
+                n.d.pvesm("deactivate", self.volid)
+                self.assertIn("was activated or changed", self.finish_copy(upid))
+                self.assertEqual(n1.d.volids("two"), [])
+
+        with self.subTest("an active volume is copied if nothing writes to it"):
+            n2.d.pvesm("activate", self.volid)
+            self.assertEqual(self.finish_copy(self.begin_copy()), "OK")
+            upid, before = self.begin_copy(), int(os.stat(path).st_ctime)
+            wait_until(lambda: os.utime(path) or int(os.stat(path).st_ctime) > before, "the file has changed")
+            self.assertIn("was activated or changed", self.finish_copy(upid))
+            n2.d.pvesm("deactivate", self.volid)
+
+        with self.subTest("a crash leaves no hold"):
+            self.begin_copy()
+            n1.wait_unlocked()
+            n1.d.kill()
+            n1.start()
+            wait_until(lambda: not self.records("holds"), "the hold is released")
+
+        with self.subTest("the hold of a dead node is void"):
+            wait_until(n1.quorate, "n1 has quorum")
+            self.begin_copy()
+            n1.wait_unlocked()
+            n1.lose_power()
+            wait_until(lambda: "n1" not in n2.online() and n2.is_writable(), "n1 is offline", 60)
+            n2.d.pvesm("snapshot", "rollback", self.volid, "s1")
+            self.assertEqual(self.records("holds"), [])
+
+    @contextlib.contextmanager
+    def locked(self, name):
+        self.n1.wait_unlocked()
+        os.mkdir(f"{self.n1.pve}/priv/lock/{name}")
+        try:
+            yield
+        finally:
+            os.rmdir(f"{self.n1.pve}/priv/lock/{name}")
+
+    def waits_for(self, lock, *words):
+        d = self.n1.d
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.locked(lock):
+                command = pool.submit(d.pvesm, *words)
+                wait_until(lambda: command.done() or any(r["name"] == lock and r["waiting"] for r in d.get("/nodes/n1/locks")), "it ends or waits", 60)
+                has_waited = not command.done()
+            command.result()
+        return has_waited
+
+    def test_the_lock_is_the_volumes_unless_a_member_is_older(self):
+        n1, _, n3 = self.nodes
+        old = release("0.3.0")
+        wait_until(lambda: not self.waits_for("storage-one", "deactivate", self.volid), "all nodes have announced themselves", 60)
+        with self.locked("storage-one"):
+            n1.d.pvesm("snapshot", "add", self.volid, "s1")
+            n1.d.pvesm("resize", self.volid, "+1M")
+            n1.d.pvesm("activate", self.volid)
+            n1.d.pvesm("migrate", "prepare", self.volid, "--target", "n2")
+            n1.d.pvesm("migrate", "abort", self.volid)
+        self.add("twin", self.pool)
+        self.assertTrue(self.waits_for("storaged-volume-twin:100:vm-100-disk-0.qcow2", "deactivate", self.volid))
+        self.assertTrue(self.waits_for("storage-one", "free", n1.d.alloc("one", 101)))
+
+        self.restart(n3, old)
+        wait_until(lambda: self.waits_for("storage-twin", "deactivate", self.volid), "n1 takes the locks that 0.3.0 knows", 60)
+        wait_until(n3.quorate, "n3 has quorum")
+        n3.d.pvesm("activate", f"twin:{NAME}")
+        self.denied(n1, "is active on node 'n3'", "activate", self.volid)
+        n3.d.pvesm("deactivate", f"twin:{NAME}")
+
+        with self.subTest("two holders that 0.3.0 has made"):
+            n1.d.pvesm("activate", self.volid)
+            n3.d.pvesm("activate", f"twin:{NAME}")
+            self.denied(n1, "on both node 'n1' and node 'n3'", "activate", self.volid)
+            n1.d.pvesm("deactivate", self.volid)
+            n3.d.pvesm("deactivate", f"twin:{NAME}")
+            self.assertEqual(self.records("leases"), [])
+
+        n3.d.stop()
+        self.assertTrue(self.waits_for("storage-one", "activate", self.volid), "n3 may come back")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* volume_access_next(), for every intent of three nodes in every state of a volume's records. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include <errno.h>
+
+#include "core/volume/access.h"
+
+#define NOW 1000
+
+static const char *const nodes[] = { "n1", "n2", "n3" };
+static VolumeRecords v = { .volid = "s:vm-100-disk-0" };
+
+/* Takes the next digit of a number whose digits have different bases. */
+static unsigned pick(unsigned *number, unsigned base)
+{
+        unsigned digit = *number % base;
+
+        *number /= base;
+        return digit;
+}
+
+/* The nodes are alike, so a ticket is always from n1 to n2. False: that number is beyond the last state. */
+static bool set_state(unsigned n)
+{
+        static const Lease leases[] = {
+                { .node = "" },
+                { .node = "n1", .generation = 7 },
+                { .node = "n2", .generation = 7 },
+                { .node = "n3", .generation = 8 },
+                { .node = "n1", .partner = "n2", .generation = 7 },
+                { .node = "n1", .partner = "n2", .generation = 7, .is_split = true },
+        };
+        unsigned hold = pick(&n, HOLD_KIND_MAX + 1);
+
+        v.holds = (Holds) { 0 };
+        if (hold < HOLD_KIND_MAX)
+                (void) snprintf(v.holds.of[hold].node, NODE_NAME_MAX, "n1");
+        v.lease = leases[pick(&n, ELEMENTSOF(leases))];
+        v.ticket = (Ticket) { .source = "n1", .target = "n2", .state = pick(&n, TICKET_ABORTING + 1) };
+        v.ticket.generation = 6 + pick(&n, 2);
+        v.ticket.expires = NOW + pick(&n, 2);
+        v.mark.state = pick(&n, MARK_UNKNOWN + 1);
+        (void) snprintf(v.mark.node, NODE_NAME_MAX, "n1");
+        v.rival.code = pick(&n, 2) ? -EBUSY : 0;
+        v.is_shared_disk = pick(&n, 2);
+        v.is_fenced = pick(&n, 2);
+        return n == 0;
+}
+
+static int ask(enum volume_intent intent, const char *node)
+{
+        bool needs_lease = intent == TO_RESUME || intent == TO_GROW;
+
+        return volume_access_next(&v, &(VolumeAccess) { intent, node, NOW, .needs_lease = needs_lease }, NULL);
+}
+
+static bool has_hold(enum hold_kind kind)
+{
+        return v.holds.of[kind].node[0] != '\0';
+}
+
+static void check_new_holder(enum volume_intent intent, const char *node, int step)
+{
+        assert_true(step == ACCESS_GRANT || intent == TO_RUN || intent == TO_TAKE_OVER);
+        if (step == ACCESS_TAKE)
+                assert_false(lease_is_held(&v.lease));
+        if (step == ACCESS_TAKE_OVER)
+                assert_int_equal(intent, TO_TAKE_OVER);
+        if (step != ACCESS_JOIN)
+                return;
+        assert_string_equal(node, "n2");
+        assert_string_equal(v.lease.node, "n1");
+        assert_true(v.ticket.state == TICKET_PREPARED && v.ticket.generation == 7 && v.ticket.expires > NOW);
+}
+
+static void check_grant(enum volume_intent intent, const char *node, int step)
+{
+        bool starts = intent == TO_RUN || intent == TO_TAKE_OVER;
+        bool changes = intent == TO_CHANGE || intent == TO_CHANGE_LIVE;
+        unsigned voided = volume_access_get_voided(&(VolumeAccess) { intent, node });
+
+        check_new_holder(intent, node, step);
+        if (step == ACCESS_GRANT && (starts || intent == TO_RESUME || intent == TO_GROW || intent == TO_CHANGE_LIVE))
+                assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
+        if (starts || changes) {
+                assert_false(v.is_fenced || v.rival.code < 0 || has_hold(HOLD_SNAPSHOTS));
+                assert_true(v.mark.state == MARK_NONE || v.mark.state == MARK_MOVING ||
+                            (changes && v.mark.state == MARK_MOVED));
+                assert_true(!has_hold(HOLD_READ) || (voided & 1u << HOLD_READ));
+                assert_true(!has_hold(HOLD_REWRITE) || (voided & 1u << HOLD_REWRITE));
+                assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
+        }
+        if (changes) {
+                assert_true(!lease_is_held(&v.lease) || str_eq(v.lease.node, node));
+                assert_false(lease_is_shared(&v.lease) || ticket_is_for(&v.ticket, &v.lease));
+                assert_false(has_hold(HOLD_READ_CONSTANT));
+        }
+        if (intent == TO_COPY)
+                assert_false(has_hold(HOLD_REWRITE) || has_hold(HOLD_SNAPSHOTS));
+}
+
+static void nothing_unsafe_is_granted(void **state)
+{
+        unsigned granted[VOLUME_INTENT_MAX] = { 0 }, steps = 0;
+
+        (void) state;
+        for (unsigned n = 0; set_state(n); n++)
+                for (unsigned i = 0; i < VOLUME_INTENT_MAX * ELEMENTSOF(nodes); i++) {
+                        enum volume_intent intent = i % VOLUME_INTENT_MAX;
+                        int step = ask(intent, nodes[i / VOLUME_INTENT_MAX]);
+
+                        if (step < 0)
+                                continue;
+                        check_grant(intent, nodes[i / VOLUME_INTENT_MAX], step);
+                        granted[intent]++;
+                        steps |= 1u << step;
+                }
+        for (size_t i = 0; i < VOLUME_INTENT_MAX; i++)
+                assert_true(granted[i] > 0);
+        assert_int_equal(steps, 0xf);
+}
+
+static void a_guest_is_never_kept_down_without_a_reason(void **state)
+{
+        (void) state;
+        for (unsigned n = 0; set_state(n); n++)
+                for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
+                        bool is_holder = lease_holds(&v.lease, nodes[i]);
+
+                        if (is_holder)
+                                assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
+                        if (v.is_fenced || v.rival.code < 0 || v.mark.state != MARK_NONE || has_hold(HOLD_SNAPSHOTS))
+                                continue;
+                        if (!has_hold(HOLD_REWRITE) || i > 0)
+                                assert_true(ask(TO_TAKE_OVER, nodes[i]) >= 0);
+                        if (!has_hold(HOLD_REWRITE) && !v.lease.is_split && (is_holder || !lease_is_held(&v.lease)))
+                                assert_true(ask(TO_RUN, nodes[i]) >= 0);
+                }
+}
+
+static void a_guest_resumes_without_a_lease_only_if_something_else_vouches(void **state)
+{
+        const VolumeAccess vouched = { TO_RESUME, "n1" };
+
+        (void) state;
+        assert_true(set_state(HOLD_KIND_MAX));
+        assert_int_equal(ask(TO_RESUME, "n1"), -ENOLCK);
+        assert_int_equal(volume_access_next(&v, &vouched, NULL), ACCESS_GRANT);
+        v.lease = (Lease) { .node = "n2" };
+        assert_int_equal(volume_access_next(&v, &vouched, NULL), -EBUSY);
+        v.is_shared_disk = true;
+        assert_int_equal(ask(TO_RESUME, "n1"), ACCESS_GRANT);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(nothing_unsafe_is_granted),
+                cmocka_unit_test(a_guest_is_never_kept_down_without_a_reason),
+                cmocka_unit_test(a_guest_resumes_without_a_lease_only_if_something_else_vouches),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
