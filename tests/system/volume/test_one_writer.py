@@ -52,7 +52,7 @@ class OneWriter(ClusterfsTest):
         node.build = build
         node.start()
         record = Path(self.n1.pve, f"priv/storaged/fencing/node-{node.name}.json")
-        wait_until(lambda: ("volume-locks" in json.loads(record.read_text(encoding="utf-8"))) == (build == BUILD), f"{node.name} has announced itself")
+        wait_until(lambda: ("volume-locks" in json.loads(record.read_text(encoding="utf-8"))) == (build == BUILD), "it has announced itself")
 
     def test_all_ids_have_one_lease(self):
         n1, n2, n3 = self.nodes
@@ -175,7 +175,7 @@ class OneWriter(ClusterfsTest):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             with self.locked(lock):
                 command = pool.submit(d.pvesm, *words)
-                wait_until(lambda: command.done() or any(r["name"] == lock and r["waiting"] for r in d.get("/nodes/n1/locks")), "it ends or waits", 60)
+                wait_until(lambda: command.done() or any(r["name"] == lock and r["waiting"] for r in d.get("/nodes/n1/locks")), "it waits", 60)
                 has_waited = not command.done()
             command.result()
         return has_waited
