@@ -136,15 +136,19 @@ static int prepare_size_followers(Job *j, Guarded *g, struct storaged_error *err
         return r;
 }
 
-static bool changes_chain(const VolumeJob *request)
+static bool may_have_chain(const VolumeJob *request)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
 
         /* Its volumes keep their chains when the property is switched off. */
         return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
-               str_ends_with(request->volname, ".qcow2") &&
-               (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-                is_op(request, VOLUME_ROLLBACK) || is_op(request, VOLUME_CHECK_ROLLBACK));
+               str_ends_with(request->volname, ".qcow2");
+}
+
+static bool changes_chain(const VolumeJob *request)
+{
+        return may_have_chain(request) && (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+                                           is_op(request, VOLUME_ROLLBACK) || is_op(request, VOLUME_CHECK_ROLLBACK));
 }
 
 static int check_device_paths(const Guarded *g, const StorageConfig *s, struct storaged_error *err)
@@ -247,6 +251,26 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
                 r = job_managed_get(j, g->request->storage, err);
         g->query.trusts_configs = r > 0;
         return r < 0 ? r : job_inventory(j, &g->query, &g->guests, err);
+}
+
+/* A guest that writes to a snapshot's file has newer data than the volume. A silent node must not prevent a backup. */
+static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Guarded *g = data;
+        const VolumeCall list = { VOLUME_LIST_SNAPSHOTS, g->request->storage, g->request->volname };
+        const InventoryQuery q = { INVENTORY_VISIBLE, .volid = g->volid, .trusts_configs = true };
+        AUTO_JSON *snapshots = NULL;
+
+        (void) ret;
+        if (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0)
+                (void) job_inventory(j, &q, &g->guests, &ignored);
+        INVENTORY_EACH (guest, &g->guests)
+                GUEST_EACH_NEED (n, guest)
+                        if (n->is_drive && !n->is_readonly && need_is_on_snapshot_of(n, g->volid) &&
+                            guard_judge(guest, g->volid, GUARD_CHANGE, NULL, err) == GUARD_REFUSE)
+                                return -EBUSY;
+        return job_check_stop(j, err);
 }
 
 /* --- leases */
@@ -444,6 +468,8 @@ static bool is_concerned(const VolumeJob *request)
         /* A move has asked the guard for its source, and its target is its own. */
         if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
                 return false;
+        if (volume_op_has(request->op, OP_READS))
+                return may_have_chain(request) && !json_get(args, "snapshot");
         if (is_upload(request))
                 return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");
         if (is_op(request, VOLUME_ACTIVATE))
@@ -503,5 +529,7 @@ void guard_volume(VolumeJob *request)
                 return;
         }
         spec.id = g->volid;
+        if (volume_op_has(request->op, OP_READS))
+                spec.run = check_source_run;
         job_begin(request->core, &spec, on_checked, g);
 }

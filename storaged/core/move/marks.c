@@ -138,7 +138,7 @@ static int list(Job *j, enum record_kind kind, json_object *rows, struct storage
         int r = job_record_list(j, kind, &marks, err);
 
         VEC_EACH (mark, &marks)
-                if (r >= 0)
+                if (r >= 0 && !str_eq(json_get_string(mark->data, "state"), mark_state_to_string(MARK_ROLLING_BACK)))
                         r = mark->data ? move_check_memory(json_push(rows, TAKE(mark->data)), err)
                                        : record_damaged(&job_get_core(j)->paths, kind, mark->name, err);
         return r;

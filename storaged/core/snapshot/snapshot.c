@@ -213,23 +213,38 @@ static int check_rollback(Job *j, Command *c, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
+static int roll_back(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_hold(job_get_core(j), c->change, err) ?: check_rollback(j, c, err);
+        bool is_decided;
+
+        if (r < 0)
+                return r;
+        job_undo(j);
+        r = rollback_mark(j, c->change, err);
+        is_decided = r >= 0 && c->needs.n > 1;
+        for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
+                r = call_disk(j, c, i, VOLUME_ROLLBACK, err);
+        if (r < 0 && is_decided)
+                job_log(j,
+                        "WARN: storaged keeps trying, and the guest can't start until all its disks are rolled back");
+        if (r < 0)
+                duty_want(job_get_core(j), &rollback_duty, 0);
+        return r;
+}
+
 /* The hold keeps the guest from starting between two disks. */
-static int change_stopped(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
+static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = change_hold(job_get_core(j), c->change, err);
         size_t n = 0;
 
-        if (r >= 0 && op == VOLUME_ROLLBACK)
-                r = check_rollback(j, c, err);
         job_undo(j);
-        while (r >= 0 && n < c->needs.n && (r = call_disk(j, c, n, op, err)) >= 0)
+        while (r >= 0 && n < c->needs.n && (r = call_disk(j, c, n, VOLUME_SNAPSHOT, err)) >= 0)
                 n++;
         for (size_t i = 0; r < 0 && i < n; i++)
-                if (op == VOLUME_ROLLBACK)
-                        job_log(j, "WARN: '%s' is already rolled back: repeat the rollback before you start the guest",
-                                c->needs.items[i]->volid);
-                else if (call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0)
+                if (call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0)
                         job_log(j, "WARN: '%s' keeps the snapshot: %s", c->needs.items[i]->volid, why.text);
         return r;
 }
@@ -260,10 +275,9 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
         int r = 0;
 
         if (c->request.action == SNAPSHOT_ROLLBACK)
-                return change_stopped(j, c, VOLUME_ROLLBACK, err);
+                return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD)
-                return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err)
-                                            : change_stopped(j, c, VOLUME_SNAPSHOT, err);
+                return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
         for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
                 if (is_on_disk(c, c->needs.items[i]))
                         r = remove_from_disk(j, c, i, err);

@@ -108,9 +108,15 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
 static int check_mark(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
         enum mark_state state = a->is_move ? MARK_NONE : v->mark.state;
+        bool is_outdated = state == MARK_MOVED || state == MARK_ROLLING_BACK;
 
-        if (state == MARK_NONE || !(rules[a->intent] & (state == MARK_MOVED ? NOT_OUTDATED : NOT_MOVING)))
+        if (state == MARK_NONE || !(rules[a->intent] & (is_outdated ? NOT_OUTDATED : NOT_MOVING)))
                 return 0;
+        if (state == MARK_ROLLING_BACK)
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is part of a guest's rollback that node '%s' has not finished: wait, "
+                                 "repeat the rollback, or run `pvesm unmark` to use it as it is",
+                                 v->mark.volume, v->mark.node);
         if (state == MARK_MOVED)
                 return error_set(err, -EBUSY,
                                  "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "

@@ -153,6 +153,9 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
         /* The lock and the lease have vouched for the change, whatever became of its hold. */
         if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
                 log_warning("%s", why.text);
+        if (v->failure.code == 0 && v->op == &volume_ops[VOLUME_ROLLBACK] &&
+            v->records->mark.state == MARK_ROLLING_BACK)
+                return job_store_records(j, v->records, RECORDS_NO_MARK, v->lock, err);
         return v->merge.is_borrowed ? activation_leave(j, v, err) : 0;
 }
 

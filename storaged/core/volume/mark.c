@@ -8,7 +8,7 @@
 #include "base/fs.h"
 #include "wire/json-struct.h"
 
-static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved" };
+static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved", "rolling-back" };
 
 static const JsonField fields[] = {
         JSON_STRING(Mark, volume, "volume", JSON_REQUIRED),

@@ -9,11 +9,12 @@
 
 enum mark_state {
         MARK_NONE,
-        MARK_MOVING,     /* the source, still live */
-        MARK_INCOMPLETE, /* the target */
-        MARK_SWITCHING,  /* the source, which may be outdated */
-        MARK_MOVED,      /* the source, outdated */
-        MARK_UNKNOWN,    /* of a later release; it counts as unfinished */
+        MARK_MOVING,       /* the source, still live */
+        MARK_INCOMPLETE,   /* the target */
+        MARK_SWITCHING,    /* the source, which may be outdated */
+        MARK_MOVED,        /* the source, outdated */
+        MARK_ROLLING_BACK, /* no move: core/snapshot/rollback.c; `id` is the snapshot, `from` the last disk */
+        MARK_UNKNOWN,      /* of a later release; it counts as unfinished */
 };
 
 /* Zeroed: the volume has none. */

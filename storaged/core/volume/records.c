@@ -117,13 +117,14 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
         if (r < 0 || m.state == MARK_NONE)
                 return r;
         /* A move between two storages shows that they are no longer twins. */
-        if (id != v->ids && !id->is_removed && (volid_is_same(m.from, v->volid) || volid_is_same(m.to, v->volid)))
+        if (m.to && id != v->ids && !id->is_removed &&
+            (volid_is_same(m.from, v->volid) || volid_is_same(m.to, v->volid)))
                 return 0;
         id->has_mark = true;
         if (v->mark.state != MARK_NONE)
                 return 0;
         v->mark.state = m.state;
-        v->is_moving = m.state != MARK_MOVED;
+        v->is_moving = m.state != MARK_MOVED && m.state != MARK_ROLLING_BACK;
         SET_TEXT(v->mark.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
         SET_TEXT(v->mark.to, m.to ?: "?");
         SET_TEXT(v->mark.node, m.node);

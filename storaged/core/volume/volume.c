@@ -163,7 +163,7 @@ static void on_done(void *userdata, const char *body, size_t len, const struct s
 
         j->oneshot = NULL;
         volume_merge_end(j);
-        if (!j->hold && (err || !volume_op_has(j->op, OP_ENDS_VOLUME))) {
+        if (!j->hold && (err || !(volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK]))) {
                 job_answered(j, body, len, err);
                 return;
         }
@@ -300,7 +300,9 @@ static void job_ask_guard(VolumeJob *j)
 static void job_admit(VolumeJob *j)
 {
         j->is_guard_final = true;
-        if (volume_op_has(j->op, OP_READS))
+        if (j->op == &volume_ops[VOLUME_COPY])
+                volume_copy_begin(j);
+        else if (volume_op_has(j->op, OP_READS))
                 volume_job_step(j, volume_read_begin, job_work);
         else if (volume_op_has(j->op, OP_LOCKED | OP_LEASED | OP_WRITES))
                 volume_job_step(j, volume_job_admit, job_ask_guard);
@@ -322,10 +324,10 @@ void volume_job_proceed(VolumeJob *j)
                 job_work(j);
 }
 
-/* The guard has a first look at a change before the lock is taken. */
+/* The guard has a first look before the lock is taken. */
 static void job_prepare(VolumeJob *j)
 {
-        if (volume_op_has(j->op, OP_WRITES))
+        if (volume_op_has(j->op, OP_WRITES | OP_READS))
                 job_ask_guard(j);
         else
                 job_admit(j);
@@ -664,8 +666,8 @@ void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata)
                 return;
         }
         r = job_check(j, call, &err);
-        if (r >= 0 && call->op == VOLUME_COPY) {
-                volume_copy_begin(j);
+        if (r >= 0 && call->op == VOLUME_COPY) { /* it opens its own task */
+                job_prepare(j);
                 return;
         }
         if (r >= 0)

@@ -61,6 +61,28 @@ class Rollback(DaemonTest):
         self.d.pvesm("snapshot", "add", self.volids[1], "later")
         self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
 
+    def interrupt(self, fault):
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": fault})
+        self.assertNotEqual(self.d.pvesm("guest", "snapshot", "rollback", "100", "before", check=False).rc, 0)
+
+    def recovers_to(self, pattern):
+        self.d.kill()
+        self.start_daemon()
+        for volid in self.volids:
+            wait_until(lambda volid=volid: self.d.pvesm("activate", volid, check=False).rc == 0, "it can be used again", pause=0.2)
+            self.d.pvesm("deactivate", volid)
+        self.on_both("-r", "-c", f"read -P {pattern} 0 64k")
+
+    def test_an_interrupted_rollback_changes_all_disks_or_none(self):
+        self.prepare("--snapshot-as-volume-chain", "1", "--shared", "1")
+        self.interrupt("rollback.marked=kill")
+        self.recovers_to(7)
+        self.interrupt("dir.rollback.created=kill")
+        wait_until(lambda: "has not finished" in self.d.pvesm("activate", self.volids[1], check=False).err, "the second disk is refused", pause=0.2)
+        self.assertIn("rolling-back", self.d.pvesm("work", "list").out)
+        self.recovers_to(0)
+
     def test_no_disk_changes_if_one_has_a_bitmap(self):
         self.prepare()
         run("qemu-img", "bitmap", "--add", self.paths[1], "nightly")
@@ -367,6 +389,7 @@ class OneNode(Refusals, DaemonTest):
         for text in f"scsi0: {file}\n", f"scsi0: {layer}\nunused0: {volid}\n":
             self.conf(text)
             self.all_refused(self.d, [*changes(volid), ("move", volid, "st", "--drop-snapshots", "1")], "its disk is the snapshot")
+            self.all_refused(self.d, [("copy", volid, "st"), ("export", volid, "raw+size", self.tmp + "/stream")], "its disk is the snapshot")
             self.assertEqual([row[:2] for row in self.findings()], [("GUEST_DISK_SNAPSHOT", "error")])
         self.assertIn(volid, [row["volid"] for row in self.d.get(self.d.at("chain", "/drain"), to="st")["blocked"]])
 

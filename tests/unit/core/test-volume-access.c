@@ -89,7 +89,7 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
         if (starts || changes) {
                 assert_false(v.is_fenced || v.rival.code < 0 || has_hold(HOLD_SNAPSHOTS));
                 assert_true(v.mark.state == MARK_NONE || v.mark.state == MARK_MOVING ||
-                            (changes && v.mark.state == MARK_MOVED));
+                            (changes && (v.mark.state == MARK_MOVED || v.mark.state == MARK_ROLLING_BACK)));
                 assert_true(!has_hold(HOLD_READ) || (voided & 1u << HOLD_READ));
                 assert_true(!has_hold(HOLD_REWRITE) || (voided & 1u << HOLD_REWRITE));
                 assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
