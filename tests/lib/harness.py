@@ -695,12 +695,7 @@ class StoryResult(unittest.TestResult):
 
 
 def in_namespaces(argv, has_network=True):
-    """The command in a process namespace of its own. storaged's scans of /proc then cost the same beside other tests, and all that the
-    command starts ends with it. `has_network` adds a network with nothing but loopback."""
-    # What is killed leaves its shared memory behind: Corosync 16 MB each time.
-    setup = "ip link set lo up && mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && " if has_network else ""
-    return ["unshare", "--pid", "--kill-child", "--mount-proc", *["--net"] * has_network, "sh", "-c", setup + 'exec "$@"', "sh",
-            sys.executable, "-IS", os.path.join(REPO, "tests/lib/init.py"), str(os.getpid()), *argv]
+    return [os.path.join(REPO, "tests/lib/isolate"), *["--net"] * has_network, *argv]
 
 
 def enter_namespace(has_network=True):
@@ -708,7 +703,8 @@ def enter_namespace(has_network=True):
     mark = "STORAGED_TEST_NAMESPACE" if has_network else "STORAGED_TEST_PROCESSES"
     if os.environ.get(mark) != "1":
         os.environ.update({mark: "1", "STORAGED_TEST_PROCESSES": "1"})
-        os.execvp("unshare", in_namespaces([sys.executable, *sys.argv], has_network))
+        argv = in_namespaces([sys.executable, *sys.argv], has_network)
+        os.execv(argv[0], argv)
 
 
 def is_named(case, method, words):

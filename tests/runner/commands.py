@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """How each kind of part is built and started."""
+import functools
 import glob
 import os
 import shutil
@@ -41,6 +42,13 @@ def make(parts: list[Part], lanes: int) -> bool:
                for stage in stages)
 
 
+@functools.cache
+def isolation() -> list[str]:
+    """The beginning of a command that gets a process namespace. Unit tests also run where that is not allowed."""
+    argv = ["tests/lib/isolate"]
+    return argv if subprocess.run([*argv, "true"], stderr=subprocess.DEVNULL, check=False).returncode == 0 else []
+
+
 def job(part: Part, build: str, table: list[Part], valgrind: bool = False) -> Job:
     env = {"STORAGED_BUILD": build}
     if "once" in part.needs or "COUNT_SCALE" in os.environ:  # a resumed run compares this environment
@@ -52,7 +60,7 @@ def job(part: Part, build: str, table: list[Part], valgrind: bool = False) -> Jo
     elif part.name.startswith("fuzz/"):
         argv = [f"{build}/tests/{part.name}", *sorted(glob.glob(f"tests/fuzz/corpus/{part.name.removeprefix('fuzz/fuzz-')}/*"))]
     elif part.is_c:
-        argv = [*(VALGRIND if valgrind else []), f"{build}/tests/{part.name}"]
+        argv = [*isolation(), *(VALGRIND if valgrind else []), f"{build}/tests/{part.name}"]
         env |= {"LD_PRELOAD": os.path.abspath(f"{build}/tests/pidfd.so")} if valgrind else {}
     else:
         argv = [sys.executable, part.source, *selectors(part, table)]

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, DaemonTest, main, run, wait_until
+from harness import REPO, DaemonTest, main, needs_root, run, wait_until
 
 PARTS = """
 system/test_quick        ~1  always  -     quick/
@@ -199,6 +199,14 @@ class Project(DaemonTest):
         self.write("build/heavy", "open('build/pipe', 'w').close()")
         os.mkfifo(self.top / "build/pipe")
         self.assertEqual(self.ran("ci", "--jobs", "1"), {QUICK, HEAVY})
+
+    @needs_root()
+    def test_a_unit_test_sees_no_other_process(self):
+        self.write("tests/unit/base/test-alone.c", "")
+        self.write("build/tests/unit/base/test-alone", "#!/bin/sh\nset -- /proc/[0-9]*\ntest $# = 2 # itself and process 1\n")
+        (self.top / "build/tests/unit/base/test-alone").chmod(0o755)
+        (self.top / "tests/lib").symlink_to(f"{REPO}/tests/lib")
+        self.assertEqual(self.call("tests/run", "unit").lines[-1], "1 passed, 0 failed, 0 skipped")
 
     def test_a_changed_helper_runs_the_tests_that_use_it(self):
         self.write("tests/system/test_quick.py", TEST + 'SERVER = "lib/server"\n')
