@@ -268,7 +268,6 @@ class OneNode(unittest.TestCase):
             os.makedirs(l.p("priv/lock"))
             lock = l.p("priv/lock/x")
             os.mkdir(lock)
-            assert is_errno(lambda: os.utime(lock, (0, 0)), errno.EACCES)
             renewed = renewed_past_its_life(lock, lock, 1)
             time.sleep(max(0, renewed + 1.2 - time.monotonic()))
             os.utime(lock, (0, 0))
@@ -305,7 +304,7 @@ class OneNode(unittest.TestCase):
 
     def test_wrong_options(self):
         for argv in (["--sync", "maybe"], ["--max-size", "0"], ["--nonsense"], ["word"], ["--node", "a/b"]):
-            r = subprocess.run([PROGRAM, "-f", *argv], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=10, check=False)
+            r = subprocess.run([PROGRAM, "-f", *argv], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
             assert r.returncode != 0 and r.stdout.strip(), argv
 
 

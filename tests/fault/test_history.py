@@ -97,9 +97,13 @@ class History(Nodes):
         self.history.append((node, begun, time.monotonic()))
         self.patient(lambda: self.ask(node, "deactivate"))
 
+    def is_over(self):
+        """A slow machine gets more time for its history."""
+        return time.monotonic() > self.end + (0 if len(self.history) > 10 or self.failures else 240)
+
     def manager(self, node):
         try:
-            while time.monotonic() < self.end:
+            while not self.is_over():
                 with self.guests[node]:
                     self.turn(node)
                 time.sleep(random.uniform(0, 0.05))
@@ -107,7 +111,7 @@ class History(Nodes):
             self.failures.append(f"{node}: {type(e).__name__}: {e} {getattr(self, 'last', '')}")
 
     def chaos(self):
-        while time.monotonic() < self.end:
+        while not self.is_over():
             time.sleep(random.uniform(0.3, 1.0))
             victim = random.choice(NAMES)
             self.nodes[victim].kill()

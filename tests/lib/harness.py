@@ -464,7 +464,7 @@ class DaemonTest(OnTime, unittest.TestCase):
 
     def wait_within(self, condition, what, seconds):
         """For a promised time: unlike the deadline of wait_until(), it allows for how late the machine is."""
-        return self.within(seconds, lambda: wait_until(condition, what, seconds + DEADLINE), what)
+        return self.within(seconds, lambda: wait_until(condition, what, seconds + DEADLINE, max(0.01, seconds / 200)), what)
 
     def setUp(self):
         self.tmp = tempfile.mkdtemp(prefix="storaged-test-")

@@ -60,7 +60,7 @@ class Job:
         self.mine = f"/run/oracle-{oracle.name}-{what}"
         node.must(self.lab, n, f"rm -f {self.mine}.*; {{ setsid {command} > {self.mine}.new 2> {self.mine}.log < /dev/null & echo $! > {self.mine}.pid; wait $!; "
                                f"mv {self.mine}.new {self.mine}.out; }} > /dev/null 2>&1 &")
-        wait_until(lambda: node.execute(self.lab, n, f"[ -s {self.mine}.pid ]")[0] == 0, f"oracle {what} on node {n}", 20, 0.05)
+        wait_until(lambda: node.execute(self.lab, n, f"[ -s {self.mine}.pid ]")[0] == 0, f"oracle {what} on node {n}", 120, 0.05)
 
     def end(self, deadline=120):
         """Tells it to end; gives its verdict."""

@@ -424,7 +424,7 @@ def _signal(lab, daemon, sig):
 
 def _start_again(lab, daemon, clock=None):
     _start(lab, daemon, clock)
-    wait_for(f"Ceph daemon {daemon} (see {lab.logs}/{_process(daemon)}.log)", lambda: _daemon_command(lab, daemon, "version"), 30)
+    wait_for(f"Ceph daemon {daemon} (see {lab.logs}/{_process(daemon)}.log)", lambda: _daemon_command(lab, daemon, "version"), 120)
 
 
 def mon_stop(lab, name):

@@ -61,7 +61,7 @@ def _portmapper(lab):
     """It outlives the NFS server; a new one takes over what a killed one had registered."""
     if not lab.is_running(PORTMAPPER):
         server.start(lab, PORTMAPPER, ["rpcbind", "-f", "-w"])
-        wait_for(f"portmapper (see {lab.logs}/{PORTMAPPER}.log)", lambda: lab.is_running(PORTMAPPER) and _listens(lab, 111), 10)
+        wait_for(f"portmapper (see {lab.logs}/{PORTMAPPER}.log)", lambda: lab.is_running(PORTMAPPER) and _listens(lab, 111), 120)
 
 
 def _write_config(lab, n):
@@ -88,7 +88,7 @@ def up(lab, n):
         with open(log, "rb") as f:
             f.seek(before)
             return _READY.encode() in f.read()
-    wait_for(f"NFS server {n} (see {log})", ready, 20)
+    wait_for(f"NFS server {n} (see {log})", ready, 120)
 
 
 def stop(lab, n):

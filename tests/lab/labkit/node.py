@@ -95,7 +95,7 @@ def answers(lab, n, seconds=3):
 
 
 def wait_ready(lab, n, seconds=None):
-    seconds = seconds or (600 if lab.settings().get("systemd") or n in lab.settings().get("emulated", []) else 60)
+    seconds = seconds or (600 if lab.settings().get("systemd") or n in lab.settings().get("emulated", []) else 180)
 
     def probe():
         if not is_up(lab, n):

@@ -60,7 +60,7 @@ def up(lab, is_open=True):
         if not lab.is_running(SERVER):
             raise LabError(f"tgtd ended while it started; see {lab.logs}/{SERVER}.log")
         return _admin(lab, "--mode", "sys", "--op", "show", check=False).returncode == 0
-    wait_for("tgtd", ready, 20)
+    wait_for("tgtd", ready, 120)
     for portal in net.PORTALS[1:]:
         _admin(lab, "--mode", "portal", "--op", "new", "--param", f"portal={portal}:3260")
     _admin(lab, "--mode", "target", "--op", "new", "--tid", "1", "-T", TARGET)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Failovers of real QEMU guests, with the manager, the agents and the guards. The rig fails a test if two copies ever run."""
 import json
@@ -69,7 +69,7 @@ class Faults(Case):
             times = [(self.watchdog_s + 2) * 1000, row["proven-ms"], row["placed-ms"], row["running-ms"]]
             self.assertEqual(times, sorted(times), log)
         self.assertIn(("HA_FAILOVER", "n3"), self.problems(self.n1))
-        self.wait(lambda: ("ha-failover", "n3") in self.alarms(self.n1), "the alarm is raised", 20)
+        self.wait_within(lambda: ("ha-failover", "n3") in self.alarms(self.n1), "the alarm is raised", 20)
 
         self.n3.power_on()
         self.wait_up(self.n3)
@@ -161,8 +161,8 @@ class Faults(Case):
         self.add_guests(has_volume=False, web=self.n1)
         pid = self.n1.pid_of("web")
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 5\n")
-        self.wait(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes),
-                  "all use the shortest that is safe", 20)
+        self.wait_within(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes),
+                         "all use the shortest that is safe", 20)
         for n in self.nodes:
             n.stop_network()
         self.wait(lambda: not self.running("web"), "the guest is paused")
