@@ -3,7 +3,7 @@
  * A guest in one boot sector: counts, and writes each number to block (number % 64) of its disk, the number in all
  * 128 words of the block. So what is on the disk tells which numbers were written, whether one was lost or torn, and whether two
  * such guests wrote at once. An error of the disk shows as an E on the serial line. It writes as fast as it can; with a
- * byte other than 0 at 509 it sleeps until the next tick of the clock (18 a second) between two numbers, as a machine with
+ * byte other than 0 at 509 it sleeps for that many ticks of the clock (18 a second) between two numbers, as a machine with
  * few processors wants it.
  *
  * as --32 -o counter.o counter.S && ld -m elf_i386 --oformat binary -Ttext 0x7c00 -o counter.img counter.o
@@ -21,9 +21,11 @@ _start:
         sti
         jmp     first
 next:
-        cmp     byte ptr [pace], 0
-        je      first
+        movzx   cx, byte ptr [pace]
+        jcxz    first
+rest:
         hlt
+        loop    rest
 first:
         inc     dword ptr [counter]
         mov     eax, dword ptr [counter]

@@ -178,9 +178,10 @@ class HaCase(ClusterfsTest):
         else:
             disk = Path(self.tmp, f"{name}.raw")
             disk.write_bytes(bytes(1 << 20))
+        floppy = counter_image(self.tmp, ticks=5)
         for n in self.nodes:
             argv = [QEMU, "-M", "pc", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-boot", "a", "-name", name,
-                    "-daemonize", "-pidfile", f"{n.units}/{name}.pid", "-drive", f"if=floppy,format=raw,readonly=on,file={counter_image(self.tmp)}",
+                    "-daemonize", "-pidfile", f"{n.units}/{name}.pid", "-drive", f"if=floppy,format=raw,readonly=on,file={floppy}",
                     "-drive", f"if=virtio,format=raw,cache=writethrough,file={disk},file.locking=off"]
             (n.units / name).write_text(f'#!/bin/sh\n[ ! -e "$0.fails" ] && unset LD_PRELOAD && exec {shlex.join(argv)}\n')
             (n.units / name).chmod(0o755)

@@ -4,7 +4,6 @@ import contextlib
 import os
 import shutil
 import signal
-import tempfile
 import unittest
 from pathlib import Path
 
@@ -33,7 +32,7 @@ DOMAIN = """<domain type='qemu'>
 class LibvirtNode(HaNode):
     def __init__(self, lab, number):
         super().__init__(lab, number)
-        self.libvirtd = Libvirtd(self.root, number, lab.cache, self.in_network())
+        self.libvirtd = Libvirtd(self.root, number, self.in_network())
         self.statuses = Path(self.libvirtd.top, "run/libvirt/qemu")
 
     def virsh(self, *words, check=True):
@@ -65,12 +64,6 @@ class LibvirtNode(HaNode):
 @unittest.skipUnless(has_libvirt(), "needs root, libvirtd and QEMU")
 class LibvirtCase(HaCase):
     node_class = LibvirtNode
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cache = tempfile.mkdtemp(prefix="storaged-libvirt-")
-        cls.addClassCleanup(shutil.rmtree, cls.cache)
 
     def setUp(self):
         super().setUp()

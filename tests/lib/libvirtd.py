@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A real libvirtd beside a storaged, with our hook installed."""
+import atexit
 import contextlib
 import fcntl
+import functools
 import os
 import pathlib
 import shutil
 import subprocess
+import tempfile
 from harness import REPO, die_with_parent, run, wait_until
 
 PATIENCE = 120.0  # QEMU by software emulation, on a machine that is busy
@@ -48,13 +51,19 @@ def has_libvirt():
     return os.geteuid() == 0 and all(shutil.which(p) for p in ("libvirtd", "virsh", "qemu-system-x86_64"))
 
 
-class Libvirtd:
-    """`cache` is a folder for what QEMU can do, which takes long to find out."""
+@functools.cache
+def capabilities():
+    """A folder for what QEMU can do. That takes libvirt seconds to find out, so the tests of a file share it."""
+    folder = tempfile.mkdtemp(prefix="storaged-libvirt-")
+    atexit.register(shutil.rmtree, folder)
+    return folder
 
-    def __init__(self, root, number, cache, wrapper=()):
+
+class Libvirtd:
+    def __init__(self, root, number, wrapper=()):
         self.top, self.process = os.path.join(root, "libvirt"), None
         self.uri = f"qemu+unix:///system?socket={root}/run/libvirt/libvirt-sock"
-        words = {"top": self.top, "root": root, "id": number, "name": f"n{number}", "cache": cache}
+        words = {"top": self.top, "root": root, "id": number, "name": f"n{number}", "cache": capabilities()}
         self.argv = [*wrapper, "unshare", "-m", "--uts", "sh", "-c", ROOM.format(**words), "sh", "libvirtd", "-f", "/etc/libvirt/libvirtd.conf"]
         for folder in ("etc/libvirt/hooks/qemu.d", "run/libvirt/storaged", "libvirt/lib", "libvirt/run/storaged", "libvirt/run/libvirt/storaged"):
             os.makedirs(os.path.join(root, folder), exist_ok=True)

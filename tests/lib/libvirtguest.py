@@ -5,7 +5,6 @@ import os
 import pathlib
 import shutil
 import signal
-import tempfile
 import xml.etree.ElementTree as ET
 from harness import start_time, wait_until
 from libvirtd import Libvirtd
@@ -40,19 +39,13 @@ class Domain(Writer):
 class WithLibvirt(Moving):
     """Mixed into a DaemonTest: storages `one` and `two`, and self.volid with self.data."""
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cache = tempfile.mkdtemp(prefix="storaged-libvirt-")
-        cls.addClassCleanup(shutil.rmtree, cls.cache)
-
     def setUp(self):
         super().setUp()
         self.add_dirs("one", "two")
         self.volid = self.disk("one")
         self.data = self.read(self.volid)
         self.guest = Domain(self)
-        self.libvirtd = Libvirtd(self.root, 1, self.cache, getattr(self, "wrapper", ()))
+        self.libvirtd = Libvirtd(self.root, 1, getattr(self, "wrapper", ()))
         self.addCleanup(self.crash_libvirt)
         self.libvirtd.start()
 

@@ -6,9 +6,7 @@ import os
 import pathlib
 import random
 import re
-import shutil
 import signal
-import tempfile
 import time
 import unittest
 from cluster import ClusterTest, cluster_is_possible
@@ -40,12 +38,6 @@ DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qe
 class Migrating(ClusterTest):
     n_nodes = 2
 
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cache = tempfile.mkdtemp(prefix="storaged-libvirt-")
-        cls.addClassCleanup(shutil.rmtree, cls.cache)
-
     def setUp(self):
         super().setUp()
         self.libvirtds, self.volids, self.killed = {}, {}, {}
@@ -55,7 +47,7 @@ class Migrating(ClusterTest):
         wait_until(lambda: "pool" in [r["storage"] for r in self.n2.d.get("/storage")], "n2 sees the storage")
         self.wait_linked()
         for n in self.nodes:
-            self.libvirtds[n] = Libvirtd(n.root, n.id, self.cache, ("ip", "netns", "exec", n.name))
+            self.libvirtds[n] = Libvirtd(n.root, n.id, ("ip", "netns", "exec", n.name))
             self.addCleanup(self.libvirtds[n].end)
             self.libvirtds[n].start()
 

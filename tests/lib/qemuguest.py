@@ -12,15 +12,15 @@ PATIENCE = 120.0
 BLOCKS, PACE = 64, 509
 
 
-def counter_image(folder):
-    """The diskette that the guest boots from."""
-    image = os.path.join(folder, "counter.img")
+def counter_image(folder, ticks=1):
+    """The diskette that the guest boots from. It rests for that many 18ths of a second after each write, which costs QEMU 6 ms."""
+    image = os.path.join(folder, f"counter{ticks}.img")
     if not os.path.exists(image):
         run("as", "--32", "-o", image + ".o", f"{REPO}/tests/lab/counter.S")
         run("ld", "-m", "elf_i386", "--oformat", "binary", "-Ttext", "0x7c00", "-o", image, image + ".o")
         with open(image, "r+b") as f:
             f.seek(PACE)
-            f.write(b"\1")
+            f.write(bytes([ticks]))
             f.truncate(2880 * 512)
     return image
 

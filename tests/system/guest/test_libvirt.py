@@ -37,8 +37,6 @@ class Libvirt(ClusterTest):
     def setUp(self):
         super().setUp()
         self.libvirtds = {}
-        self.cache = os.path.join(self.tmp, "cache")  # of what QEMU can do: found out once
-        os.makedirs(self.cache)
         self.n1, self.n2 = self.start_all()
         pool = os.path.join(self.tmp, "pool")
         os.makedirs(pool)
@@ -51,7 +49,7 @@ class Libvirt(ClusterTest):
         with open(self.domain, "w", encoding="utf-8") as f:
             f.write(DOMAIN.format(disk=self.n1.d.path(self.volid)))
         for n in self.nodes:
-            self.libvirtds[n] = Libvirtd(n.root, n.id, self.cache, ("ip", "netns", "exec", n.name))
+            self.libvirtds[n] = Libvirtd(n.root, n.id, ("ip", "netns", "exec", n.name))
             self.addCleanup(self.libvirtds[n].end)
             self.libvirtds[n].start()
 

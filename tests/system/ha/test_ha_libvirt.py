@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
 import contextlib

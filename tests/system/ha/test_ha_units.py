@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The agent with units under a real systemd: each node has a `systemd --user`, whose exit is the node's shutdown."""
 import contextlib

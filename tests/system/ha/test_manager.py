@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The manager on real Corosync and clusterfs. The test writes what agents would report, so that it chooses the evidence."""
 import json
