@@ -13,8 +13,8 @@ WARN := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointe
 HARDEN := -fstack-protector-strong -D_FORTIFY_SOURCE=2 -fPIC
 comma := ,
 SAN := $(if $(filter 1,$(ASAN)),-fsanitize=address$(comma)undefined -fno-omit-frame-pointer -U_FORTIFY_SOURCE)
-# With sanitizers, -O2 takes more than twice as long to compile, and removes accesses that they would have checked.
-OPT ?= $(if $(SAN),-Og,-O2)
+# With sanitizers, -O2 takes three times as long to compile, and removes accesses that they would have checked.
+OPT ?= $(if $(SAN),-O0,-O2)
 # The sanitizers' reports need only line numbers, which saves a quarter of the time. For a debugger, build with DEBUG_INFO=-g.
 DEBUG_INFO ?= $(if $(SAN),-g1,-g)
 # The one place of the version is the first line of debian/changelog.
@@ -22,6 +22,8 @@ VERSION := $(shell sed -n '1s/^storaged .\([0-9.]*\).*/\1/p' debian/changelog)
 CPPFLAGS_OURS := -D_GNU_SOURCE -DSTORAGED_VERSION='"$(VERSION)"' -Istoraged/include
 CFLAGS_OURS := -std=gnu17 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibility=hidden -ffunction-sections -fdata-sections -MMD -MP
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
+# That build links 200 test programs, for which gold needs less than half the time.
+LDFLAGS_OURS += $(if $(SAN),$(if $(shell command -v ld.gold),-fuse-ld=gold))
 
 PKG := pkg-config
 LIBS_COMMON := -ljson-c -lnettle -lxxhash
@@ -83,6 +85,8 @@ deps: ## install what building and testing needs (Debian 12 or 13, root)
 
 # Jobs run on small stacks: core/job/job.h.
 $(B)/obj/storaged/core/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
+# tools/gdb-fibers.py needs the types of jobs.
+$(B)/obj/storaged/core/job/%.o: CFLAGS_OURS += $(if $(SAN),,$(filter-out $(DEBUG_INFO),-g))
 $(B)/obj/storaged/%.o: storaged/%.c
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  CC      $<")
