@@ -14,11 +14,14 @@ import time
 from collections.abc import Callable
 
 from .parts import Part
+from .phases import Phases, idle_seconds
 
 TOTALS = re.compile(r"^(?:\w+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.M)
 CMOCKA = re.compile(r"^\[  (PASSED |FAILED |SKIPPED)\s*\] (\d+) test\(s\)", re.M)
 METER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "meter.py")
 SKIPPED = 77  # exit status
+SAMPLE_SECONDS = 2
+ROOM = 0.3  # idle processors that justify one more job
 
 
 @dataclasses.dataclass(eq=False)
@@ -124,35 +127,43 @@ class Pool:
         self.running.append(job)
         threading.Thread(target=run, daemon=True).start()
 
-    def wait(self, jobs: list[Job], left: int = 0) -> None:
-        """Until at most `left` of these jobs are running."""
-        while sum(job in jobs for job in self.running) > left:
-            job = self.ended.get()
+    def wait(self, jobs: list[Job], left: int = 0, spare: int = 0) -> None:
+        """Until at most `left` of these jobs are running, or `spare` more while the processors have room."""
+        while (count := sum(job in jobs for job in self.running)) > left:
+            idle = idle_seconds()
+            try:
+                job = self.ended.get(timeout=SAMPLE_SECONDS)
+            except queue.Empty:
+                if count <= left + spare and idle_seconds() - idle > ROOM * SAMPLE_SECONDS:
+                    return
+                continue
             self.running.remove(job)
             self.on_end(job)
 
-    def run_all(self, jobs: list[Job], lanes: int) -> None:
-        """The most expensive first, so that the lanes end together."""
+    def start_all(self, jobs: list[Job], rivals: list[Job], lanes: int, spare: int = 0) -> None:
+        """Each job waits until the rivals leave it a lane. The most expensive go first, so that the lanes end together."""
         for job in sorted(jobs, key=lambda job: -job.part.seconds):
-            self.wait(jobs, lanes - 1)
+            self.wait(rivals, lanes - 1, spare)
             self.start(job)
-        self.wait(jobs)
 
 
-def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, on_start: Callable[[Job], None], on_end: Callable[[Job], None]) -> None:
-    """Labs use the whole machine, so they begin when the others, some of which measure time, have ended. Idle jobs take no lane.
+def run_in_stages(jobs: list[Job], lanes: int, lab_lanes: int, pool: Pool, phases: Phases) -> None:
+    """Labs need more of the machine than the others, so they come last, in fewer lanes. Idle jobs take no lane.
     Lint runs with the labs: a tier often has one long lab, which leaves a processor free."""
-    pool = Pool(on_start, on_end)
     idle = [job for job in jobs if "idle" in job.part.needs]
     together = [job for job in jobs if not job.part.needs & {"alone", "idle"}]
     labs = [job for job in together if job.part.is_lab or job.name.startswith("lint/")]
     try:
         for job in idle:
             pool.start(job)
-        pool.run_all([job for job in together if job not in labs], lanes)
-        pool.run_all(labs, lab_lanes)
-        pool.wait(idle)
-        pool.run_all([job for job in jobs if job not in together + idle], 1)
+        pool.start_all([job for job in together if job not in labs], together, lanes, spare=lanes - 1)
+        if labs:
+            pool.wait(together, lab_lanes - 1)
+            phases.end("tests")
+        pool.start_all(labs, together, lab_lanes)
+        pool.start_all([job for job in jobs if job not in together + idle], jobs, 1)
+        pool.wait(jobs)
+        phases.end("labs, lint and the last tests" if labs else "tests")
     finally:
         for job in pool.running:
             job.kill()

@@ -67,8 +67,8 @@ def tiers(parts: list[Part]) -> None:
         print(line)
 
 
-def costs(jobs: list[Job], seconds: float) -> None:
-    print(f"\n{len(jobs)} parts in {seconds:.0f} s and {sum(job.cpu_seconds for job in jobs):.0f} CPU s; the most expensive:")
+def costs(jobs: list[Job]) -> None:
+    print(f"\n{len(jobs)} parts in {sum(job.cpu_seconds for job in jobs):.0f} CPU s; the most expensive:")
     for job in sorted(jobs, key=lambda job: -job.cpu_seconds)[:COSTLIEST]:
         print(f"{job.cpu_seconds:7.0f} CPU s {job.seconds:6.0f} s  {job.name}")
     used: dict[str, float] = collections.defaultdict(float)

@@ -69,6 +69,20 @@ class Project(DaemonTest):
         self.assertEqual(r.lines[-1], "2 passed, 0 failed, 0 skipped")
         self.assertIn("there is no slice 3: use 1 to 2", self.call("tests/run", "--slice", "3", rc=1).err)
 
+    def test_the_time_of_each_phase_is_shown(self):
+        self.assertRegex(self.call("tests/run", "ci", "--after", "packages", "5000").out,
+                         r"50\d\d s in all:\n +5000 s  packages\n +\d+ s  builds.*\n +\d+ s  tests")
+
+    def test_idle_processors_get_more_parts(self):
+        """None can end before all three have begun."""
+        with open(self.top / "tests/runner/phases.py", "a", encoding="ascii") as f:
+            f.write("idle_seconds = time.monotonic\n")  # whatever else this machine does
+        self.write("build/begun/none", "")
+        for name in "quick", "heavy":
+            self.write("build/" + name, "import time; os.mkdir(f'build/begun/{os.getpid()}')\n"
+                                        "while len(os.listdir('build/begun')) < 4: time.sleep(0.1)")
+        self.assertEqual(self.ran("all", "--jobs", "2"), {QUICK, HEAVY, LONG})
+
     def test_the_gate_is_the_same_for_every_commit(self):
         for message in ("more", "more\n\nTest-Slice: 2"):
             self.commit(message)
@@ -180,7 +194,7 @@ class Project(DaemonTest):
         for command in "seq 9999", "seq 9999 >&2", "seq 3; head -c 9999 /dev/zero; echo 9999":
             self.write("failing.py", "import unittest\nfrom harness import main, run\nclass Failing(unittest.TestCase):\n"
                                      f"    def test_it(self): run('sh', '-c', '{command}; false')\nmain()\n")
-            r = run("python3", self.top / "failing.py", check=False, env=dict(self.env, PYTHONPATH=f"{REPO}/tests/lib"))
+            r = run(sys.executable, self.top / "failing.py", check=False, env=dict(self.env, PYTHONPATH=f"{REPO}/tests/lib"))
             self.assertRegex(r.out, r"std(out|err): '1\\n2.{,2000}9999\\n'")
 
     def test_a_change_runs_what_covers_it(self):
