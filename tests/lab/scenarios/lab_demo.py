@@ -4,15 +4,25 @@
 import json
 import os
 import re
+import shutil
 import ssl
 import sys
+import tempfile
 import unittest
 import urllib.parse
 import urllib.request
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import REPO, main, needs_root, run
 from labcase import machine
+
+ARRAY_ANSWERS = "ping -c 1 -w {} 10.77.2.201"
+CHAPTER = f"CHAPTER=fine\nstep_1() {{ on 1 {ARRAY_ANSWERS.format(60)}; }}\n"
+FAILING_CHAPTER = f"""CHAPTER=failing
+clean_up() {{ touch cleaned; }}
+step_1() {{ fault path-down 1 2; on 1 {ARRAY_ANSWERS.format(1)}; fault path-up 1 2; }}
+"""
 
 
 class Demo(unittest.TestCase):
@@ -29,6 +39,25 @@ class Demo(unittest.TestCase):
         self.assertLess(out.index(f"address   {address}"), out.index("pvesm add lvm ibm"))
         self.assertLess(out[:out.index(address)].count("\n"), 40)
         run(f"{REPO}/tools/demo", "--chapter", "60-separate", env=dict(os.environ, DEMO_LAB=name), timeout=3000)
+
+    @unittest.skipIf(machine.missing(), machine.missing())
+    def test_a_failed_chapter_ends_no_other_and_leaves_no_cable_pulled(self):
+        """The real script and a real node, with short chapters and nothing to install or build."""
+        top, name = Path(self.enterContext(tempfile.TemporaryDirectory())), f"df{os.getpid()}"
+        shutil.copytree(f"{REPO}/tools", top / "tools")
+        (top / "tests/lab").mkdir(parents=True)
+        (top / "tests/lab/rootfs").symlink_to(top / "tools/deps")
+        (top / "Makefile").write_text("all web:\n")
+        (top / "tools/deps").write_text("#!/bin/sh\n")
+        with open(top / "tools/demo.d/lib", "a", encoding="ascii") as f:
+            f.write(f'LAB_UP="--nodes 1 --luns 1 --lock none"\nlab() {{ {REPO}/tests/lab/lab --name {name} "$@"; }}\n')
+        for path in top.glob("tools/demo.d/[0-9]*"):
+            path.write_text(FAILING_CHAPTER if path.name == "20-lvm" else CHAPTER)
+        self.addCleanup(run, f"{REPO}/tests/lab/lab", "--name", name, "down", timeout=300)
+        r = run(top / "tools/demo", check=False, timeout=1200)
+        self.assertEqual((r.rc, re.findall("Chapters that failed: (.*) ==", r.out)), (1, ["20-lvm"]), r)
+        self.assertRegex(r.out, r"(?s)20-lvm has failed.*Chapter 21-.* bytes from .*Chapter 55-.* bytes from .*password +\w+\n$")
+        self.assertTrue((top / "cleaned").exists())
 
     @needs_root()
     def test_on_one_machine(self):
