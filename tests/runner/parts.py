@@ -11,7 +11,7 @@ TABLE = Path("tests/parts")
 WEB_BENCHMARK = "web/tests/speed.test.ts"
 ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
-GATE_BUDGET, CHECK_BUDGET = 2100, 13000  # CPU seconds
+GATE_BUDGET, CHECK_BUDGET = 1800, 13000  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
 NEEDS = IMAGES | {"release", "0.3.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "idle", "once"}
 COMMANDS = {  # parts that are no file
@@ -20,8 +20,8 @@ COMMANDS = {  # parts that are no file
     "layers": "make check-layers",
     "libfuzzer": "make check-libfuzzer",
     "lint/c": "tools/lint c",
-    "lint/c-unreleased": "tools/lint --unreleased c",
     "lint/scripts": "tools/lint scripts",
+    "lint/unreleased": "tools/lint --unreleased c scripts",
     "lint/web": "tools/lint web",
     "other-debian": "make in-other-debian",
     "random/known": "tests/random/run --known --mended --jobs 6",

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The main job on three nodes with a LUN, DLM and NFS, in one boot: allocate, migrate, move, fence, take over.
+"""The main job on three nodes with a LUN, DLM and NFS, in one boot: allocate, activate, move.
 
-Then a thin disk grows, takes a snapshot, migrates and fails over. This lab is part of the gate."""
+Then a thin disk grows, takes a snapshot, migrates and fails over. This lab is part of the gate, so it repeats nothing:
+lab_lvm.py migrates by commands, and lab_fence.py fences by hand."""
 import json
 import os
 import shlex
@@ -17,9 +18,8 @@ from labcase import LabCase
 from labfence import ALL
 from labguest import GUEST, PATIENCE, Counter, Guest
 from labha import HaWords
-from labkit import cluster, nfs
+from labkit import nfs
 from labmigrate import Moves
-from laboracle import finds
 
 THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
 # The guest begins again at its first number, so the unit counts what is on the disk before that.
@@ -42,20 +42,7 @@ class Smoke(HaWords, Moves, LabCase):
         self.pvesm(1, f"deactivate {volume}")
         self.free(2, volume)
 
-    def test_2_a_guest_migrates_live(self):
-        volume = self.alloc(1, 200, "4M")
-        guest = Counter(self.lab, "counter", f"/dev/ibm/{volume.split(':')[1]}")
-        self.pvesm(1, f"activate {volume}")
-        guest.start(1)
-        guest.moves(1, "start")
-        self.activations = []
-        _, downtime = self.hand_over(guest, volume, 1, 2, 3)
-        guest.moves(2, "after the migration")
-        guest.end(2)
-        self.assertEqual(guest.damage(2), [])
-        self.tell("after", f"the guest stood still for {downtime} ms, and lost no write")
-
-    def test_3_the_disk_of_a_running_guest_moves_to_nfs(self):
+    def test_2_the_disk_of_a_running_guest_moves_to_nfs(self):
         self.pvesm(1, f"add nfs filer --server {nfs.ADDRESSES[1]} --export /vm1 --options vers=3,nolock --content images")
         self.addCleanup(self.pvesm, 1, "remove filer")  # the lab's NFS server can't fence
         guest = Guest(self, 1, 300, "ibm")
@@ -64,20 +51,6 @@ class Smoke(HaWords, Moves, LabCase):
         self.assertEqual(guest.volume(), "filer:300/vm-300-disk-0.raw")
         self.assertNotIn(source, self.volumes(1, "ibm"))
         self.tell("after", f"every byte is right, after {guest.stop_and_check()} writes")
-
-    def test_4_a_lost_node_is_fenced_and_its_volume_taken_over(self):
-        volume, oracle, _ = self.start_writer(3, 400)
-        _, _, bystander = self.start_writer(2, 401)
-        self.fault("path-down", 3, 1)
-        cluster.wait_quorum(self.lab, 1, True, (1, 2))
-        self.assertEqual(self.writable_paths(3), 4, "it has lost the cluster, not the SAN")
-        self.pvesm(1, "fence n3")
-        self.assertEqual([self.writable_paths(n) for n in ALL], [4, 4, 0])
-        self.take_over(volume, oracle)
-        self.assertEqual(finds(bystander.end()), {})
-        self.fault("power-cut", 3)
-        self.fault("path-up", 3, 1)
-        self.boot_and_unfence()
 
     def wait_growth(self, n):
         def size():
@@ -90,7 +63,7 @@ class Smoke(HaWords, Moves, LabCase):
         said = self.must(n, f"{env} {shlex.join(pveplugin.command(call, top='/share/plugin'))}", timeout=PATIENCE)
         pveplugin.result_of(pveplugin.outcomes(said)[0], call)
 
-    def test_5_a_thin_disk_grows_takes_a_snapshot_and_migrates_by_the_plugin(self):
+    def test_3_a_thin_disk_grows_takes_a_snapshot_and_migrates_by_the_plugin(self):
         for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}")
         self.refused(1, "pvesm set ibm --thin 1 && pvesm alloc ibm 500 '' 1T", "lower thin-step")
@@ -117,7 +90,7 @@ class Smoke(HaWords, Moves, LabCase):
         self.assertTrue(0 < in_snapshot < guest.count(3))
         self.plugin(3, "deactivate_volumes")
 
-    def test_6_ha_restarts_its_guest_after_a_power_cut(self):
+    def test_4_ha_restarts_its_guest_after_a_power_cut(self):
         def runs(n):
             return self.on(n, "test -S /run/thin.qmp")[0] == 0
         self.begin(watchdog_s=30)
