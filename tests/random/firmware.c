@@ -135,9 +135,10 @@ static void offer(Disk *d, unsigned lane, unsigned type)
 {
         volatile Request *r = &d->requests[lane];
         uint16_t first = 3 * lane, last = first + 2;
+        unsigned slot = lane * (SLOTS / LANES) + ((d->incarnation >> 3 * lane) + d->round) % (SLOTS / LANES);
 
         r->type = type;
-        r->sector = (uint64_t) ((d->incarnation + d->round + lane * (SLOTS / LANES)) % SLOTS) * SPACING;
+        r->sector = (uint64_t) slot * SPACING;
         for (int i = 0; i < 128; i++)
                 r->data[i] = i % 2 ? d->round : d->incarnation;
         d->descriptors[first] = (Descriptor) { (uintptr_t) r, 16, HAS_NEXT, type == REQUEST_WRITE ? first + 1 : last };

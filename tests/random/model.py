@@ -25,7 +25,9 @@ class Run:
 
 
 def slots_of(incarnation, number):
-    return [(incarnation + number + lane * (SLOTS // LANES)) % SLOTS for lane in range(LANES)]
+    """The lanes begin at unrelated places, so that the next writer does not cover a lost round in all of them before it is noticed."""
+    length = SLOTS // LANES
+    return [lane * length + ((incarnation >> 3 * lane) + number) % length for lane in range(LANES)]
 
 
 def sector_of(stamp):

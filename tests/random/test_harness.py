@@ -51,6 +51,11 @@ class Model(unittest.TestCase):
         self.assertIn("writer 8", mismatch(state, written(old, new, (8, [100]))))
         self.assertEqual(model.stamp_of(model.sector_of((7, 1))[:256] + model.sector_of((7, 2))[256:]), model.GARBAGE)
 
+    def test_a_writer_that_covers_one_lane_does_not_hide_a_loss(self):
+        successor = 7 + model.SLOTS
+        self.assertEqual(model.slots_of(7, 1)[0], model.slots_of(successor, 1)[0])
+        self.assertIsNotNone(mismatch([Run(7, 2, 2), Run(successor, 200, 200)], written((successor, range(1, 201)))))
+
     def test_an_unknown_rollback_keeps_both_states(self):
         before, after = written((7, [1])), written((7, [1]), (90, [1, 2]))
         for is_done, expected in ((True, [before]), (False, [after]), (None, [before, after])):
