@@ -89,10 +89,10 @@ def nothing_has_crashed(site):
 
 # --- alive
 
-def guest_writes(w, guest, check="keeps-running", rounds=2):
+def guest_writes(w, guest, check="keeps-running"):
     w.witness.catch_up()
     before, end = w.witness.reports.copy(), time.monotonic() + w.patience
-    while silent := [letter for letter in guest.volumes if w.witness.reports[guest.name, letter] < before[guest.name, letter] + rounds]:
+    while silent := [letter for letter in guest.volumes if w.witness.reports[guest.name, letter] < before[guest.name, letter] + 2]:
         witness_is_content(w)
         if not guest.nodes and not guest.should_run and check == "keeps-running":
             return

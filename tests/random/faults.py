@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What goes wrong. All faults hit one node, until the step `end`. They are verbs in the table of operations.py."""
 import contextlib
-import time
 
+from harness import wait_until
 from model import Violation
 from operations import LIBVIRT, VERBS, on_files, stopped, unlocked, verb, without_ha
 from owners import Refused
 from world import storage_of
-
-REACTION_SECONDS = 30  # until an administrator acts on a node that has booted
 
 
 def victim(w, step):
@@ -147,14 +145,18 @@ def typo(w, step, hold):
 
 @fault(is_off, is_new, without_ha, words="", weight=6, routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step"))
 def fence(w, step, hold):
+    def autostart_reports():
+        return w.site.logs("storaged").count("autostart") if w.guest.has_autostart else 0
+
     def unfence(n):
         w.wait_linked()
-        if w.guest.has_autostart:
-            time.sleep(REACTION_SECONDS)
+        if w.guest.has_autostart and w.guest.home == n:  # an administrator comes later than the node's first try
+            with contextlib.suppress(AssertionError):
+                wait_until(lambda: autostart_reports() > before, "autostart", w.patience, 0.5)
         w.tell(f"n{w.healthy()}$ pvesm unfence n{n}")
         w.wait_for(w.healthy(), f"pvesm unfence n{n}", "starts-again", f"pvesm unfence n{n}")
 
-    n = sicken(w, step, "fence", unfence)
+    n, before = sicken(w, step, "fence", unfence), autostart_reports()
     with contextlib.suppress(Refused):  # a directory can't fence, but the node is barred all the same
         w.sh(w.healthy(), f"pvesm fence n{n}")
 

@@ -173,8 +173,8 @@ class Namespaces:
                         self.power_cut(n)
                         self.boot(n)
 
-    def logs(self):
-        return "".join(path.read_text(errors="replace") for path in Path(self.top).glob("n?/log/*.log"))
+    def logs(self, service="*"):
+        return "".join(path.read_text(errors="replace") for path in Path(self.top).glob(f"n?/log/{service}.log"))
 
     # --- storages
 

@@ -12,7 +12,8 @@ from pathlib import Path
 import checks
 from holds import ByLimit, ByManager, ByTool
 from owners import Refused, format_of
-from world import storage_of
+from witness import OVERTAKEN
+from world import PAUSE, storage_of
 
 VERBS = {}
 
@@ -129,7 +130,11 @@ def rescue(w, step, hold):
     if second.home in w.guest.nodes:
         raise Refused("the guest has come to that node")
     second.start()
-    checks.guest_writes(w, second, rounds=20 if w.guest.nodes else 2)
+    checks.guest_writes(w, second)
+    for _ in range(OVERTAKEN):
+        if not w.witness.hears(w.guest.name, step.disk, 2, PAUSE):
+            break
+        checks.guest_writes(w, second)
     second.stop()
 
 

@@ -288,7 +288,8 @@ class LibvirtGuest(Guest):
     def migrate(self, target, halfway, options):
         self.w.sh(self.home, f"pvesm guest migrate {self.name} n{target} --online{'' if self.has_ha else options}")
         try:  # under HA, that command only makes a request
-            wait_until(lambda: not self.has_ha or (self.look() and {self.home, *self.nodes} == {target}), "the migration", 30, 0.1)
+            wait_until(lambda: not self.has_ha or (self.look() and {self.home, *self.nodes} == {target}), "the migration",
+                       self.w.patience, 0.1)
         except AssertionError as e:
             raise Refused(str(e)) from e
 

@@ -12,6 +12,7 @@ from holds import Unheld
 from namespaces import NODES
 from operations import VERBS
 from owners import Refused
+from world import PAUSE
 
 
 class Client:
@@ -104,11 +105,12 @@ class Player:
         w = self.w
         w.held = step
         self.held = Client(w, step, VERBS[step.verb].hold(w, w.node_of(step)))
-        end = time.monotonic() + 30 * w.site.slowness
+        end = time.monotonic() + max(30 * w.site.slowness, self.overlap)
         while not self.held.ends_within(0.2) and time.monotonic() < end:
             if self.held.hold.is_reached():
                 w.tell("# it is held half-way")
                 self.were_held.append(step.verb)
+                w.witness.hears(w.guest.name, step.disk, 4, min(PAUSE, self.overlap))  # so that the two halves see different data
                 return
         self.end_disturbances()
 

@@ -44,6 +44,14 @@ class Witness:
         self.catch_up()
         return [line.node for line in self.lines if line.guest == guest]
 
+    def hears(self, guest, letter, rounds, seconds):
+        """Waits for that many new rounds. False if the guest does not run, or is paused."""
+        self.catch_up()
+        goal, end = self.reports[guest, letter] + rounds, time.monotonic() + seconds
+        while self.reports[guest, letter] < goal and self.nodes_of(guest) and time.monotonic() < end:
+            time.sleep(0.05)
+        return self.reports[guest, letter] >= goal
+
     def forget_node(self, n):
         """A node without power closes no connection."""
         self.catch_up()

@@ -15,6 +15,7 @@ from owners import GUESTS, Refused, format_of
 from witness import Witness
 
 PATIENCE = 150  # seconds; longer than a dead node's cluster lock lives
+PAUSE = 20  # seconds of silence after which a guest counts as paused
 
 
 class World:
