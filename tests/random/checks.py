@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The promises. No check asks storaged: they read images and files, and listen to the guests."""
+import contextlib
 import os
 import re
 import tempfile
@@ -102,9 +103,9 @@ def guest_writes(w, guest, check="keeps-running"):
     witness_is_content(w)
 
 
-def unrelated_guest_starts(w):
-    """At the first try, on a healthy node, and on a storage that the sick node uses."""
-    n, guest = w.healthy(), w.new_guest(200, "bystander")
+def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullcontext):
+    """At the first try, on a storage that the guest uses. `surround` is called with that storage, for the context of the start."""
+    guest = w.new_guest(200, "bystander")
     w.wait_quorum(n)
     storage = next((name for name in map(storage_of, w.guest.volumes.values()) if name in ("one", "two")), None)
     if not storage or w.has_unfinished_drain:
@@ -112,12 +113,13 @@ def unrelated_guest_starts(w):
     try:
         with w.site.spare_volume(storage) as name:
             guest.define(n, {"z": f"{w.ids[storage]}:{name}"})
-            guest.start()
-            guest_writes(w, guest, "others-start")
+            with surround(storage):
+                guest.start()
+            guest_writes(w, guest, check)
             guest.stop()
             guest.undefine()
     except Refused as e:
-        raise Violation("others-start", f"while n{w.sick} is sick, an unrelated guest fails on n{n}: {e}") from None
+        raise Violation(check, f"while {circumstance}, an unrelated guest fails on n{n}: {e}") from None
 
 
 def guest_fails_over(w):

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What goes wrong. All faults hit one node, until the step `end`. They are verbs in the table of operations.py."""
 import contextlib
+import threading
 
+import checks
 from harness import wait_until
+from kit import HERE
 from model import Violation
-from operations import LIBVIRT, VERBS, on_files, stopped, unlocked, verb, without_ha
+from operations import LIBVIRT, VERBS, on_files, quiet, stopped, unlocked, verb, without_ha
 from owners import Refused
 from world import storage_of
+
+STALL_SECONDS = 15  # as long as multipath may need to change the path
 
 
 def victim(w, step):
@@ -117,6 +122,24 @@ def dead_mount(w, step, hold):
     n = sicken(w, step, "dead-mount", lambda n: w.peek(n, f"umount -c -l {folder} && kill $(cat /run/dead-mount.pid)"))
     w.sh(n, f"exec 3<> /dev/fuse && mount -i -c -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 dead {folder} && "
             "{ sleep infinity & echo $! > /run/dead-mount.pid; }", shown=f"# {folder} hangs")
+
+
+@fault(quiet, on_files, lambda w, step: f"old{w.node_of(step)}" not in w.history.options, weight=0.3)
+def stall(w, step, hold):
+    """The storage answers late on one node. A start that begins meanwhile must wait for it, which 0.3.0 does not."""
+    @contextlib.contextmanager
+    def stalled(storage):
+        folder = f"{w.site.top}/{storage}"
+        w.sh(n, f"{HERE}/stall {folder} & until [ -e /run/stalled ]; do kill -0 $! || exit; sleep 0.05; done", shown=f"# {folder} stalls")
+        w.wait_for(n, f"! pvesm status --storage {w.ids[storage]} | grep -w active", "harness", "a late status")
+        end = threading.Timer(STALL_SECONDS, w.peek, (n, "rmdir /run/stalled"))
+        end.start()
+        yield
+        end.join()
+
+    n = w.node_of(step)
+    w.n_faults += 1
+    checks.unrelated_guest_starts(w, n, "start-waits", "its storage stalls", stalled)
 
 
 @fault(is_on, is_new, on_files)

@@ -119,7 +119,7 @@ class Player:
         w = self.w
         if w.cures:
             checks.guest_fails_over(w)
-            checks.unrelated_guest_starts(w)
+            checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick")
             w.tell("# the faults end")
             order = ["full-disk", "dead-mount", "split", "power-cut", *w.site.services, "typo", "fence"]
             for name in sorted(w.cures, key=order.index):

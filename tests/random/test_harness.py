@@ -80,8 +80,9 @@ class Histories(unittest.TestCase):
         shortest = shrink(history, lambda h: h if re.search("ha.*start.*rescue.* alias", str(h)) else None)
         self.assertEqual(str(shortest), "libvirt raw ha: start; rescue b alias")
 
-    def test_the_tours_have_all_verbs(self):
-        self.assertEqual({step.verb for line in known.lines_of("tours") for step in History.parse(line).steps}, {*VERBS, "end"})
+    def test_the_written_histories_have_all_verbs(self):
+        histories = [*map(History.parse, known.lines_of("tours") + known.lines_of("mended")), *(entry.history for entry in known.load())]
+        self.assertEqual({step.verb for history in histories for step in history.steps}, {*VERBS, "end"})
 
     def test_a_known_failure_matches_its_own_history(self):
         for entry in known.load():
