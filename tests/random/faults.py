@@ -7,7 +7,7 @@ import checks
 from harness import wait_until
 from kit import HERE
 from model import Violation
-from operations import LIBVIRT, VERBS, on_files, quiet, stopped, unlocked, verb, without_ha
+from operations import LIBVIRT, VERBS, all_healthy, on_files, quiet, stopped, unlocked, verb, with_ha, without_ha
 from owners import Refused
 from world import storage_of
 
@@ -69,7 +69,7 @@ def arm_crash(w, step):
     w.peek(n, "timeout 10 sh -c 'until pvesm task list --node n$0; do sleep 0.1; done' " + str(w.healthy()))
 
 
-@fault(lambda w, step: not w.sick, is_serving, words="there service")
+@fault(all_healthy, is_serving, words="there service")
 def restart(w, step, hold):
     """As the upgrade of a package does."""
     n = sicken(w, step, step.service, lambda n: start_service(w, n, step.service))
@@ -148,13 +148,13 @@ def full_disk(w, step, hold):
     w.sh(sicken(w, step, "full-disk", lambda n: w.peek(w.healthy(), f"rm {filler}")), f"! cat /dev/zero > {filler}", shown="# its root disk is full")
 
 
-@fault(lambda w, step: not w.sick, on_files)
+@fault(all_healthy, on_files)
 def wrong_clock(w, step, hold):
     n = sicken(w, step, "storaged", lambda n: restart_storaged(w, n))
     restart_storaged(w, n, f"CLOCK=:$KIT/clock.so CLOCK_WRONG_BY={w.put('clock', '7200')}")
 
 
-@fault(lambda w, step: w.guest.has_ha, is_new, words="", owners=LIBVIRT)
+@fault(with_ha, is_new, words="", owners=LIBVIRT)
 def typo(w, step, hold):
     """In HA's list of resources."""
     def replace(old, new):

@@ -1,15 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Makes histories: all pairs of operations, and those of a seed. Neither depends on what happens when they are played."""
+import heapq
+import itertools
 import random
+from dataclasses import replace
 
-import faults  # noqa: F401 (adds its verbs)
-import operations
-from history import LAYOUTS, OWNERS, History, Step
+import faults
+import operations as ops
+from history import FLAGS, LAYOUTS, OWNERS, History, Step
+from holds import ByTool
 from operations import VERBS
 
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")
-LASTING = ("overlay", "backup", "plug", "kill", "power-cut", "dead-mount")  # they need no hold
-NEVER_SECOND = ("restart", "new-id", "wrong-clock", "tidy", "commit", "deep-commit", "fence", "take-over", "typo")  # by their preconditions
+LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup")  # they need no hold
+PASSING = ("restart", "stall")  # faults that end with their step
+PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off: "power-cut", ops.stopped: "stop"}
 STEPS_FOR_ONE = 20  # enough steps that one applies
 
 
@@ -40,38 +45,114 @@ def seeded(seed, count, is_lab=False):
     return world.with_steps(steps)
 
 
-def pair(rng, first, second, place, is_lab):
-    """The seed chooses a world in which both apply; None if there is none."""
-    verbs = (VERBS[first], VERBS[second])
-    needs = {need for verb in verbs for need in verb.needs}
-    owners = [owner for owner in OWNERS if all(owner in verb.owners for verb in verbs)]
-    owners = [owner for owner in owners if owner != "libvirt" or not (is_lab or first == "start")]  # libvirt's start is one step
-    if not owners or {operations.running, operations.stopped} <= needs or (first in ("start", "migrate") and operations.unlocked in verbs[1].needs):
-        return None
-    if first == "overlay" and operations.no_overlay in verbs[1].needs:
-        return None
-    world, disk = world_of(rng, owners, is_lab), "c" if first == "plug" else rng.choice("ab")
-    if second == "typo":
-        world = History(world.owner, world.layout, ("ha",))
-    may_run = (first in LASTING or (first in ("move", "drain") and world.owner != "pve")) and operations.stopped not in needs
-    is_running = operations.running in needs or first in ("migrate", "plug") or (may_run and rng.random() < 0.5)
-    has_snapshots = needs & {operations.has_snapshot, operations.all_have_snapshot}
-    prelude = ["stop", "snapshot a", "snapshot b", "start"] if has_snapshots else ["start"] * is_running
+def variants(name, places=()):
+    """The steps of that verb for each service, and for each of these flags that it has."""
+    words = VERBS[name].words
+    return [Step(name, service=service, **dict.fromkeys(place, True))
+            for service in dict.fromkeys(SERVICES if "service" in words else SERVICES[:1])
+            for place in [(), *((place,) for place in places if place in words)]]
 
-    def step(name, **more):
-        members = {"disk": disk, "name": "s2" if name.endswith("snapshot") else "s1",
-                   "service": rng.choice(SERVICES if world.owner == "libvirt" else [s for s in SERVICES if s != "libvirtd"])}
-        return Step(name, **{key: value for key, value in members.items() if key in VERBS[name].words}, **more)
-    layout = "qcow2" if world.layout == "raw" and (has_snapshots or first.endswith("snapshot")) else world.layout
-    return History(world.owner, layout, world.options, (*map(Step.parse, prelude + ["stop"] * (not is_running)),
-                                                        step(first, hold=first not in LASTING), step(second, **dict.fromkeys(place, True))))
+
+def firsts():
+    """Whatever leaves a state for the next step to meet: a held or crashed operation, a fault, or a lasting change."""
+    for name, verb in VERBS.items():
+        if verb.hold:
+            yield Step(name, hold=True)
+        if verb.points:
+            yield Step(name, crash="1")
+        if name in LASTING or (verb.is_fault and name not in PASSING):
+            yield from variants(name)
+
+
+def sickens(step):
+    return bool(step.crash) or (VERBS[step.verb].is_fault and step.verb not in PASSING)
+
+
+def can_follow(first, second):
+    """False if the second would be skipped, would find nobody to ask, or would repeat another pair."""
+    verb, needs = VERBS[second.verb], set(VERBS[second.verb].needs)
+    if first.crash:
+        return second.verb == first.verb  # the administrator tries again
+    if first.hold:
+        return not (ops.quiet in needs or second.verb == "tidy" or (first.verb in ("start", "migrate") and ops.unlocked in needs))
+    if not sickens(first):
+        return not needs & {{"overlay": ops.no_overlay, "save": ops.unsaved}.get(first.verb)}
+    if needs & {ops.quiet, ops.all_healthy} or second == first or (verb.is_fault and second.there):
+        return False
+    if first.verb == "power-cut" or faults.is_off in VERBS[first.verb].needs:
+        return faults.is_on not in needs if verb.is_fault else second.there or second.verb == "rescue"
+    return True
+
+
+def worlds_for(rng, steps, needs, is_lab):
+    """One in which the steps apply, if there is any. With and without HA if it has a fault to handle."""
+    owners = set(OWNERS).intersection(*(VERBS[step.verb].owners for step in steps))
+    services = {step.service for step in steps}
+    if "libvirtd" in services:
+        owners &= {"libvirt"}
+    if is_lab or steps[0] == Step("start", hold=True):  # libvirt's start is one step
+        owners -= {"libvirt"}
+    if not owners or (is_lab and (ops.on_files in needs or services != {"storaged"})):
+        return []
+    world = world_of(rng, sorted(owners), is_lab)
+    has_snapshots = any("name" in VERBS[step.verb].words for step in steps)
+    while (world.layout == "raw" and has_snapshots) or (world.layout == "clone" and ops.no_clone in needs):
+        world = world_of(rng, sorted(owners), is_lab)
+    others = tuple(option for option in world.options if option != "ha")
+    choices = [others] * (ops.with_ha not in needs) + [("ha", *others)] * (world.owner == "libvirt" and ops.without_ha not in needs)
+    return [replace(world, options=options) for options in choices if len(choices) == 1 or options == world.options or any(map(sickens, steps))]
+
+
+def pair(rng, world, first, second, needs):
+    """The guest gets a past, and each step what it needs. The probes at the end are those that show a forgotten lease, user or definition."""
+    disk = "c" if first.verb == "plug" else rng.choice("ab")
+
+    def prepared(step):
+        verb = VERBS[step.verb]
+        step = replace(step, disk=disk if "disk" in verb.words else "a", name="s3" if step.verb.endswith("snapshot") else "s1",
+                       crash=step.crash and str(rng.randint(1, 3)))
+        return [name for need, name in PREPARATIONS.items() if need in verb.needs] + [str(step)]
+
+    n_snapshots = 0 if world.layout == "raw" else rng.choice((1, 2) if needs & {ops.has_snapshot, ops.all_have_snapshot} else (0, 1))
+    past = ["stop", "snapshot a", "snapshot b", *[f"snapshot {disk} name=s2"] * (n_snapshots - 1), "start"] if n_snapshots else []
+    may_run = VERBS[first.verb].hold is not ByTool and first.verb not in ("copy", "export", "rename")
+    may_run &= ops.stopped not in VERBS[first.verb].needs
+    may_run &= world.owner != "pve" or ops.movable not in needs
+    is_running = may_run and (ops.running in needs or first.verb in ("migrate", *LASTING) or rng.random() < 0.6)
+    probes = ["end"] * first.hold + ["tidy", "start", f"rescue {disk}{' alias' * (rng.random() < 0.15)}"]
+    probes += ["power-cut"] * ("ha" in world.options) + ["end", "stop", "tidy"]
+    steps = [*past, "start" if is_running else "stop", *prepared(first), *["end"] * bool(first.crash), *prepared(second), *probes]
+    return world.with_steps(Step.parse(text) for text, before in zip(steps, [None, *steps]) if text != before or text not in PREPARATIONS.values())
+
+
+def traits(history, first, second):
+    """What a pair covers, in sets of falling importance."""
+    world = ((history.owner, "ha" in history.options), history.layout)
+    return ({("first", first.verb, first.hold, first.service) if not first.crash else "crash", second.verb, *world, *history.options},
+            {first, ("second", second), *itertools.product((first.verb, second.verb), world)},
+            {(first.verb, second.verb)})
+
+
+def most_new_first(candidates):
+    """Yields the items of (item, traits). A gain only falls, so only that of the best candidate has to be counted again."""
+    seen, queue = set(), [((), index) for index in range(len(candidates))]
+    while queue:
+        before, index = heapq.heappop(queue)
+        item, groups = candidates[index]
+        if (rank := tuple(-len(group - seen) for group in groups)) == before:
+            seen.update(*groups)
+            yield item
+        else:
+            heapq.heappush(queue, (rank, index))
 
 
 def pairs(seed, is_lab=False):
-    """Each long operation, held half-way, against each other verb: on its node, on another node, and under another storage id."""
-    found = [pair(random.Random(f"{seed} {first} {second} {place}"), first, second, place, is_lab)
-             for first in VERBS if VERBS[first].hold or first in LASTING
-             for second in VERBS if first in LASTING or second not in NEVER_SECOND
-             for place in ((), ("there",), ("alias",)) if set(place) <= set(VERBS[second].words)]
-    random.Random(seed).shuffle(found)  # so that the first few are a fair sample
-    return list(filter(None, found))
+    """Each of firsts() against each verb: on its node, on another node, and under another storage id. The first few cover the most."""
+    found = []
+    for first, second in itertools.product(firsts(), [step for name in VERBS for step in variants(name, FLAGS)]):
+        if can_follow(first, second):
+            rng, needs = random.Random(f"{seed} {first} {second}"), {*VERBS[first.verb].needs, *VERBS[second.verb].needs}
+            found += [(pair(rng, world, first, second, needs), traits(world, first, second))
+                      for world in worlds_for(rng, (first, second), needs, is_lab)]
+    random.Random(seed).shuffle(found)
+    return list(most_new_first(found))

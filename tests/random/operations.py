@@ -69,8 +69,16 @@ def quiet(w, step):
     return not w.held and not w.sick
 
 
+def all_healthy(w, step):
+    return not w.sick
+
+
 def without_ha(w, step):
     return not w.guest.has_ha
+
+
+def with_ha(w, step):
+    return w.guest.has_ha
 
 
 def on_files(w, step):
@@ -85,6 +93,14 @@ def has_disk(w, step):
 def no_overlay(w, step):
     """Below an overlay, the volume lacks the newest data."""
     return not w.overlays
+
+
+def has_overlay(w, step):
+    return bool(w.overlays)
+
+
+def no_clone(w, step):
+    return w.history.layout != "clone"
 
 
 def has_snapshot(w, step):
@@ -138,7 +154,7 @@ def rescue(w, step, hold):
     second.stop()
 
 
-@verb(lambda w, step: len(w.disks) < 3 and not w.sick, unlocked, unsaved, no_overlay, routes=("POST /content",))
+@verb(all_healthy, lambda w, step: len(w.disks) < 3, unlocked, unsaved, no_overlay, routes=("POST /content",))
 def plug(w, step, hold):
     letter = min({"a", "b", "c"} - {*w.disks, *w.guest.volumes}, default=None)
     if not letter:
@@ -308,7 +324,7 @@ def new_id(w, step, hold):
     w.guest.follow_storage(old, new)
 
 
-@verb(lambda w, step: not w.sick and not w.has_unfinished_drain, words="there")
+@verb(all_healthy, lambda w, step: not w.has_unfinished_drain, words="there")
 def edit(w, step, hold):
     """An editor truncates the file, and then writes it."""
     w.sh(w.node_of(step), 'f=/etc/pve/storage.cfg; text=$(cat $f) && printf "# edited\\n%s\\n" "$text" > $f')
@@ -347,12 +363,12 @@ def commit_overlays(w, options):
         w.sh(w.guest.home, f"rm {path}")
 
 
-@verb(running, unlocked, lambda w, step: w.overlays, owners=LIBVIRT, weight=2)
+@verb(running, unlocked, has_overlay, owners=LIBVIRT, weight=2)
 def commit(w, step, hold):
     commit_overlays(w, " --shallow")
 
 
-@verb(running, unlocked, lambda w, step: w.overlays and w.history.layout != "clone", owners=LIBVIRT, weight=2)
+@verb(running, unlocked, has_overlay, no_clone, owners=LIBVIRT, weight=2)
 def deep_commit(w, step, hold):
     """As most scripts do it. It merges into the oldest file of a chain, so the snapshots are lost, but the disk must not be."""
     for disk in w.disks.values():

@@ -13,7 +13,7 @@ import generate
 import known
 import model
 from harness import BUILD, main
-from history import History, shrink
+from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, History, shrink
 from model import Run, mismatch
 from operations import VERBS
 
@@ -67,8 +67,15 @@ class Model(unittest.TestCase):
 
 
 class Histories(unittest.TestCase):
+    pairs = generate.pairs(1)
+
+    def test_the_first_pairs_have_each_verb_hold_place_and_world(self):
+        text = "\n".join(map(str, self.pairs[:50]))
+        words = [*VERBS, *(f"hold {name}" for name in VERBS if VERBS[name].hold), "crash", *FLAGS, *OWNERS, *LAYOUTS, *OPTIONS]
+        self.assertEqual([word for word in words if not re.search(rf"(?<![\w-]){word}\b", text)], [])
+
     def test_what_is_printed_can_be_played(self):
-        for history in (*generate.pairs(1)[:50], *(generate.seeded(seed, 5) for seed in range(20))):
+        for history in (*self.pairs[:50], *(generate.seeded(seed, 5) for seed in range(20))):
             self.assertEqual(History.parse(str(history)), history)
 
     def test_a_seed_decides_the_history(self):
