@@ -50,6 +50,17 @@ def image_holds(w, check, what, path, states, is_instant=True, options=()):
         raise Violation(check, f"{what}: {reasons[0]}")
 
 
+def watch_source(w, step):
+    """Before a copy or export. Returns the check of its result, a function of the path."""
+    disk = w.disks[step.disk]
+    before, states = dict(disk.confirmed), disk.watch()
+
+    def check(path):
+        w.witness.catch_up()
+        image_holds(w, "true-copy", f"the {step.verb} of {'idle' if disk.confirmed == before else 'busy'} disk {step.disk}", path, states)
+    return check
+
+
 def no_write_is_lost(w):
     """On the images that the guest's next start would open."""
     guest = w.guest
@@ -122,10 +133,13 @@ def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullco
         raise Violation(check, f"while {circumstance}, an unrelated guest fails on n{n}: {e}") from None
 
 
-def guest_fails_over(w):
+def guest_fails_over(w, is_idle):
+    """If no command is at work on its disks, they are read at once: soon the guest would have overwritten what it has lost."""
     guest = w.guest
     if guest.has_ha and guest.should_run and not w.site.is_on(w.sick) and "typo" not in w.cures and not w.has_local_disk():
         guest_writes(w, guest, "fails-over")
+        if is_idle:
+            insist(2, no_write_is_lost, w)
 
 
 def guest_starts(w):

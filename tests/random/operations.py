@@ -196,21 +196,21 @@ def drain(w, step, hold):
 
 @verb(has_disk, no_overlay, words=VOLUME + " to", hold=ByLimit, points=("import.",), is_atomic=True, routes=("POST /content/{volume}",))
 def copy(w, step, hold):
-    n, volume, states = w.node_of(step), w.volume_of(step), w.disks[step.disk].watch()
+    n, volume, check = w.node_of(step), w.volume_of(step), checks.watch_source(w, step)
     target = w.new_name(target_of(w, step), 800, format_of(volume))
     w.sh(n, f"pvesm copy {volume} {target}{hold.options}")
-    checks.image_holds(w, "true-copy", f"the copy of disk {step.disk}", w.site.host_path(n, w.path_of(target)), states)
+    check(w.site.host_path(n, w.path_of(target)))
     w.eventually(w.sh, n, f"pvesm free {target}")
 
 
 @verb(has_disk, no_overlay, words=VOLUME, hold=ByLimit, is_atomic=True, routes=("POST /export",))
 def export(w, step, hold):
-    volume, states = w.volume_of(step), w.disks[step.disk].watch()
+    volume, check = w.volume_of(step), checks.watch_source(w, step)
     fmt = format_of(volume) if storage_of(volume) != "two" and w.disks[step.disk].snapshots and not w.site.is_lab else "raw"
     stream = Path(w.site.host_scratch, f"export{next(w.numbers)}.{fmt}")
     w.sh(w.node_of(step), f"pvesm export {volume} {fmt}+size {w.site.scratch}/{stream.name} --with-snapshots {int(fmt != 'raw')}{hold.options}")
     stream.write_bytes(stream.read_bytes()[8:])
-    checks.image_holds(w, "true-copy", f"the export of disk {step.disk}", str(stream), states)
+    check(str(stream))
     stream.unlink()
 
 

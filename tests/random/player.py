@@ -118,8 +118,9 @@ class Player:
         """Heals the sick node, lets the held step continue, and waits for all steps."""
         w = self.w
         if w.cures:
-            checks.guest_fails_over(w)
-            checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick")
+            checks.guest_fails_over(w, is_idle=not (w.held or clients or w.has_unfinished_work))
+            checks.unrelated_guest_starts(w, w.healthy(), "others-start", f"n{w.sick} is sick ({', '.join(w.cures)})"
+                                          + (f" and {w.held.verb} is held" if w.held else ""))
             w.tell("# the faults end")
             order = ["full-disk", "dead-mount", "split", "power-cut", *w.site.services, "typo", "fence"]
             for name in sorted(w.cures, key=order.index):
