@@ -37,13 +37,20 @@ def witness_is_content(w):
         raise Violation(*w.witness.complaints[0])
 
 
-def image_holds(w, check, what, path, states, is_instant=True, options=()):
-    """`path` is one on this machine. `states` is called after the reading, so that it includes what was written meanwhile."""
+def read_stamps(w, check, what, path, options):
     with tempfile.NamedTemporaryFile(dir="/dev/shm") as raw:
         done = run("qemu-img", "convert", "-U", "-f", format_of(path), *options, path, raw.name, check=False, timeout=w.patience)
         stamps = [model.stamp_of(os.pread(raw.fileno(), model.SECTOR, slot * model.SECTOR * w.site.spacing)) for slot in range(model.SLOTS)]
     if done.rc:
         raise Violation(check, f"{what} can't be read: {done.err.strip()}")
+    return stamps
+
+
+def image_holds(w, check, what, path, states, is_instant=True, options=()):
+    """`path` is one on this machine. `states` is called after the reading, so that it includes what was written meanwhile."""
+    stamps = read_stamps(w, check, what, path, options)
+    if not is_instant and not w.site.is_lab and model.ZEROES in stamps:  # qemu-img sees zeroes in what was appended after it opened the file
+        stamps = [later if stamp == model.ZEROES else stamp for stamp, later in zip(stamps, read_stamps(w, check, what, path, options))]
     w.witness.catch_up()
     reasons = [model.mismatch(state, stamps, is_instant) for state in states()]
     if all(reasons):
