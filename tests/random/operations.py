@@ -143,8 +143,8 @@ def rescue(w, step, hold):
     """Boots a second guest from the disk, on the node that is neither the guest's nor its next."""
     second = w.new_guest(300, "rescue", "qemu")
     second.home, second.volumes = (w.guest.home + 1) % 3 + 1, {step.disk: w.volume_of(step)}
-    if second.home in w.guest.nodes:
-        raise Refused("the guest has come to that node")
+    if second.home in w.guest.nodes or (w.held and w.held.verb == "migrate" and second.home == w.held_on):
+        raise Refused("that node may rightly have the lease")
     second.start()
     checks.guest_writes(w, second)
     for _ in range(OVERTAKEN):

@@ -103,8 +103,8 @@ class Player:
 
     def hold(self, step):
         w = self.w
-        w.held = step
-        self.held = Client(w, step, VERBS[step.verb].hold(w, w.node_of(step)))
+        w.held, w.held_on = step, w.node_of(step)
+        self.held = Client(w, step, VERBS[step.verb].hold(w, w.held_on))
         end = time.monotonic() + max(30 * w.site.slowness, self.overlap)
         while not self.held.ends_within(0.2) and time.monotonic() < end:
             if self.held.hold.is_reached():

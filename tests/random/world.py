@@ -29,7 +29,7 @@ class World:
         self.numbers = itertools.count(1)
         self.overlays = {}  # letter -> the volume below the overlay of a backup script
         self.has_backup = False
-        self.held = None  # the step that is held half-way
+        self.held = self.held_on = None  # the step that is held half-way, and its node
         self.sick, self.cures = None, {}  # the one node that has faults; the function that ends each
         self.n_faults, self.were_sick = 0, set()
         self.has_unfinished_drain = False  # the storage may be disabled
