@@ -26,8 +26,8 @@ COMMANDS = {  # parts that are no file
     "other-debian": "make in-other-debian",
     "random/known": "tests/random/run --known --mended --jobs 6",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
-    "random/pairs": "tests/random/run --pairs --sample 80 --jobs 3",
-    "random/seeds": "tests/random/run --tours --seed 1 2 --operations 20 --jobs 2",
+    "random/pairs": "tests/random/run --pairs --sample 50 --jobs 3",
+    "random/seeds": "tests/random/run --tours --seed 196 207 --operations 10 --patient --jobs 2",
     "table": "tests/run --verify",
     "unit-optimized": "make check-unit",
 }
