@@ -52,12 +52,7 @@ bench: all ## run the benchmarks; results also go to build/bench*.json
 
 soak: all ## mixed requests for SECONDS=60 (memory, descriptors), then all tests at their full counts (hours)
 	$(Q)STORAGED_BUILD=$(B) /usr/bin/python3 tests/bench/soak.py $(SECONDS)
-	$(Q)$(MAKE) --no-print-directory soak-tests
-	$(Q)$(MAKE) --no-print-directory soak-random
-	$(Q)$(MAKE) --no-print-directory soak-ha
-	$(Q)$(MAKE) --no-print-directory soak-asan
-	$(Q)$(MAKE) --no-print-directory soak-lab
-	$(Q)$(MAKE) --no-print-directory soak-other-debian
+	$(Q)$(MAKE) --no-print-directory -k -j1 soak-tests soak-random soak-ha soak-asan soak-lab soak-other-debian
 
 .PHONY: soak-random
 soak-random: all ## pairs of operations, then new seeds, each for MINUTES=60
@@ -72,7 +67,7 @@ soak-asan: ## all system tests with address and undefined-behaviour sanitizer
 run-soak-asan:
 	$(Q)TEST_TIMEOUT=7200 $(RUN_TESTS) system
 
-soak-tests: all ## daemon tests at full counts, without the lab: kill and freeze at every message and step
+soak-tests: all contract-binaries web ## daemon tests at full counts, without the lab: kill and freeze at every message and step
 	$(Q)COUNT_SCALE=$(or $(COUNT_SCALE),1) TEST_TIMEOUT=7200 $(RUN_TESTS) system fault web
 
 lint: ## formatting, static checks

@@ -89,6 +89,16 @@ def snapshots_are_unchanged(w):
             image_holds(w, "true-copy", f"snapshot {name} of disk {letter}", image, lambda states=states: states, options=options)
 
 
+def size_of(w, letter):
+    path = w.site.host_path(w.guest.home, w.guest.path(letter))
+    return run("qemu-img", "info", "-U", "--output=json", "-f", format_of(path), path).json["virtual-size"]
+
+
+def has_effect(is_true, text):
+    if not is_true:
+        raise Violation("has-effect", f"the command has succeeded, but {text}")
+
+
 def appearance(w):
     """What a refusal must leave as it was. The model covers the data."""
     w.guest.look()
@@ -170,3 +180,9 @@ def no_work_is_left(w):
     for n in NODES:
         if left := w.peek(n, f"find {UNFINISHED} -mindepth 1 '(' -type f -o -path '*/lock/*' ')' ! -path '*/lock/*ha[-_]*' 2> /dev/null; true"):
             raise Violation("nothing-left", f"n{n} has {' '.join(left.split())}")
+
+
+def no_lease_is_left(w):
+    """After a guest has stopped. A lease that stayed would keep it from starting on another node."""
+    if left := w.peek(w.healthy(), "find /etc/pve/priv/storaged/leases -type f -name '*vm-*' 2> /dev/null; true"):
+        raise Violation("nothing-left", f"the stopped guest has {' '.join(left.split())}")

@@ -111,6 +111,11 @@ def all_have_snapshot(w, step):
     return all(step.name in disk.snapshots for disk in w.disks.values())
 
 
+def is_alone(w, step):
+    """Nothing else can change the step's disk, so its effect can be checked."""
+    return quiet(w, step) and no_overlay(w, step) and on_files(w, step) and not w.has_unfinished_work
+
+
 def target_of(w, step):
     return step.to if step.to in w.site.storages else "two" if storage_of(w.guest.volumes[step.disk]) == "one" else "one"
 
@@ -176,7 +181,10 @@ def movable(w, step):
 
 @verb(has_disk, movable, words=VOLUME + " to", hold=ByLimit, points=("move.",), is_atomic=True, routes=("POST /{volume}/move", "PUT /{upid}"))
 def move(w, step, hold):
-    w.sh(w.node_of(step), f"pvesm move {w.volume_of(step)} {w.id_of(target_of(w, step))} --delete 1{hold.options}")
+    target, can_check = target_of(w, step), is_alone(w, step)
+    w.sh(w.node_of(step), f"pvesm move {w.volume_of(step)} {w.id_of(target)} --delete 1{hold.options}")
+    if can_check and w.guest.look():
+        checks.has_effect(storage_of(w.guest.volumes[step.disk]) == target, f"the guest's disk is not on {target}")
 
 
 @verb(has_disk, movable, on_files, words="disk there", hold=ByLimit, points=("drain.", "move."),
@@ -216,7 +224,9 @@ def export(w, step, hold):
 
 @verb(has_disk, unsaved, words=VOLUME, hold=ByTool, points=("lock.",), is_atomic=True, routes=("PUT /resize",))
 def resize(w, step, hold):
+    before = is_alone(w, step) and stopped(w, step) and checks.size_of(w, step.disk)
     w.sh(w.node_of(step), f"pvesm resize {w.volume_of(step)} +4M")
+    checks.has_effect(not before or checks.size_of(w, step.disk) == before + (4 << 20), "the disk has not grown by 4 MiB")
 
 
 @verb(has_disk, words=VOLUME, points=("lock.", "fs.write."), is_atomic=True, routes=("POST /rename",))
@@ -229,7 +239,9 @@ def rename(w, step, hold):
       routes=("DELETE /content/{volume}",))
 def free(w, step, hold):
     """The disk of a stopped guest may be freed. If it was in use, the model keeps it, and the next check misses it."""
+    path = is_alone(w, step) and w.guest.path(step.disk)
     w.sh(w.node_of(step), f"pvesm free {w.volume_of(step)}")
+    checks.has_effect(not path or path not in w.site.images(), "the image is still there")
     if not w.guest.nodes and step.disk not in w.overlays:
         del w.disks[step.disk]
         w.eventually(w.guest.detach, step.disk)

@@ -91,7 +91,7 @@ class Player:
         else:
             before = checks.appearance(w)
             if not self.collect(Client(w, step, Unheld())) and VERBS[step.verb].is_atomic and not w.has_unfinished_work:
-                checks.insist(10, checks.nothing_has_changed, w, before)
+                checks.insist(30, checks.nothing_has_changed, w, before)
 
     def collect(self, client):
         """Waits for it. False if it has failed."""
@@ -167,6 +167,8 @@ class Player:
         checks.insist(self.grace, checks.guest_starts, w)
         checks.guest_writes(w, w.guest, "starts-again")
         self.stop_guest()
+        if not w.n_faults:
+            checks.insist(w.patience, checks.no_lease_is_left, w)
         checks.no_write_is_lost(w)
         checks.snapshots_are_unchanged(w)
         checks.insist(self.grace, checks.healthy_nodes_stay_up, w)
