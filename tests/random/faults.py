@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What goes wrong. All faults hit one node, until the step `end`. They are verbs in the table of operations.py."""
 import contextlib
+import re
 import threading
 
 import checks
@@ -169,7 +170,7 @@ def typo(w, step, hold):
 @fault(is_off, is_new, without_ha, words="", weight=6, routes=("POST /fence/{member}", "DELETE /fence/{member}", "POST /fence-step"))
 def fence(w, step, hold):
     def autostart_reports():
-        return w.site.logs("storaged").count("autostart") if w.guest.has_autostart else 0
+        return len(re.findall("autostart(: |.* is fenced)|because it has autostart", w.site.logs("storaged")))
 
     def unfence(n):
         w.wait_linked()

@@ -9,6 +9,7 @@
 #include "core/guest/resume.h"
 #include "core/job/record.h"
 #include "core/migration/parts.h"
+#include "core/volume/access.h"
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
@@ -92,6 +93,18 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
         return store(c, a, err) ?: job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
 }
 
+/* A node is unfenced after its boot, and the guest has only one try. */
+static int check_not_fenced(Job *j, const Guest *g, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (n, g) {
+                AUTO(freep) VolumeRecords *v = NULL;
+
+                if (n->volid && need_is_current(n) && job_read_records(j, n->volid, &v, err) >= 0 && v->is_fenced)
+                        return volume_access_next(v, &(VolumeAccess) { TO_RUN, job_get_core(j)->node }, err);
+        }
+        return 0;
+}
+
 static int compare_guests(const void *a, const void *b, void *policy)
 {
         return policy_compare(policy, a, b);
@@ -120,7 +133,7 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                         continue;
                 if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE)
                         (void) error_set(&why, -EAGAIN, "its migration has not ended yet");
-                else if (job_guest_check_storages(j, g, &why) >= 0) {
+                else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
                         r = start(j, a, g, policy.delay_s, err);
                         continue;
                 }
