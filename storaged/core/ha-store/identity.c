@@ -41,14 +41,43 @@ HaUuid ha_uuid_read_local(const Core *c, const char *name)
         return find_uuid(xml);
 }
 
+static void unescape(char *text)
+{
+        static const char *const entities[] = { "&amp;", "&lt;", "&gt;", "&apos;", "&quot;" };
+
+        for (; (text = strchr(text, '&')); text++)
+                for (size_t i = 0; i < ELEMENTSOF(entities); i++) {
+                        const char *rest = str_skip(text, entities[i]);
+
+                        if (!rest)
+                                continue;
+                        *text = "&<>'\""[i];
+                        memmove(text + 1, rest, strlen(rest) + 1);
+                        break;
+                }
+}
+
+int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = NULL;
+        int r = record_load_text(p, RECORD_HA_DEFINITION, record, &xml, err);
+        const char *name = r >= 0 && xml ? str_skip(strstr(xml, "<name>") ?: "", "<name>") : NULL;
+
+        if (!name)
+                return r;
+        *ret = strndup(name, strcspn(name, "</"));
+        if (!*ret)
+                return error_oom(err);
+        unescape(*ret);
+        return 0;
+}
+
 bool ha_is_defined_here(const Paths *p, const char *record)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(freep) char *published = NULL, *local = NULL;
-        char name[256];
+        AUTO(freep) char *name = NULL, *local = NULL;
 
-        if (record_load_text(p, RECORD_HA_DEFINITION, record, &published, &ignored) >= 0 && published &&
-            sscanf(strstr(published, "<name>") ?: "", "<name>%255[^</]", name) == 1)
+        if (ha_read_published_name(p, record, &name, &ignored) >= 0 && name)
                 local = read_local(p, name);
         return local != NULL;
 }

@@ -17,6 +17,8 @@ enum ha_identity {
 
 /* That of the domain with this name that is defined or runs here. */
 HaUuid ha_uuid_read_local(const Core *c, const char *name);
+/* The domain's name in that record's definition. The caller frees *ret, which stays NULL without one. Blocks. */
+int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err);
 /* Whether this node has a domain with the name in that record's definition. Blocks. */
 bool ha_is_defined_here(const Paths *p, const char *record);
 /* The UUID in the cluster's definition of the resource. */

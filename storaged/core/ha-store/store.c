@@ -232,6 +232,49 @@ static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
         return r;
 }
 
+/* A guarded resource keeps its domain, whatever the file says: else a typo would make HA lose its running guest. */
+static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *name = NULL, *domain = NULL;
+        HaRecord record = HA_RECORD_INIT;
+        int r;
+
+        if (resource->type != HA_TYPE_VM)
+                return 0;
+        r = record_name(resource->id, &name) < 0 ? error_oom(&why) : ha_read_published_name(p, name, &domain, &why);
+        if (r >= 0 && domain && !str_eq(domain, ha_resource_get_name(resource)))
+                r = load_record(p, s, name, &record, &why);
+        if (r < 0 && r != -EBADMSG)
+                return error_set(err, r, "%s", why.text);
+        if (!record.is_guarded)
+                return 0;
+        if (str_set(&resource->domain, domain) < 0 ||
+            ignored_add(&s->policy.ignored[HA_FILE_RESOURCES], resource->line,
+                        "the domain of %s stays '%s': correct the section, or remove the resource and add it again",
+                        resource->id, domain) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+/* If one resource is wanted and the file is right about it, the definitions of the others are not read. */
+static int pin_domains(const Paths *p, const Loading *l, struct storaged_error *err)
+{
+        HaStore *s = l->store;
+        HaSections *all = &s->config.files[HA_FILE_RESOURCES];
+        int wanted = l->only ? ha_store_find(s, l->only) : HA_NONE, r = 0;
+
+        if (wanted != HA_NONE) {
+                r = pin_domain(p, s, &all->items[s->policy.resources[wanted].section - all->items], err);
+                if (ha_store_find(s, l->only) == wanted)
+                        return r;
+        }
+        VEC_EACH (resource, all)
+                if (r >= 0)
+                        r = pin_domain(p, s, resource, err);
+        return r;
+}
+
 static void report_ignored(const HaStore *s, enum ha_file file)
 {
         AUTO(ignored_deinit) IgnoredLines all = { 0 };
@@ -255,6 +298,8 @@ static int load(Core *c, void *data, struct storaged_error *err)
         /* The limit on nodes must not keep a cluster without HA from starting its guests. */
         if (r >= 0 && !(s->names.n > HA_NODES_MAX && s->config.files[HA_FILE_RESOURCES].n == 0))
                 r = ha_policy_init(&s->policy, &s->config, (const char *const *) s->names.items, s->names.n, err);
+        if (r >= 0)
+                r = pin_domains(&c->paths, l, err);
         if (r < 0)
                 return r;
         for (enum ha_file i = 0; !l->only && i < HA_FILE_MAX; i++)

@@ -9,7 +9,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
 from accounts import AccessTest
-from harness import BUILD, REPO, main, run
+from harness import BUILD, REPO, main, run, wait_until
 
 HA = "/cluster/ha"
 RESOURCES = "# ours\nvm: 100\n\tdomain web\n\nvm: 101\n\tstate stopped\n\nunit: db.service\n"
@@ -31,6 +31,21 @@ class Configure(AccessTest):
 
     def doctor(self, code):
         return [row for row in self.d.get("/nodes/n1/doctor") if row["code"] == code and row["severity"] != "ok"]
+
+    def test_a_guarded_resource_keeps_its_domain(self):
+        guests = self.pve / "priv/storaged/ha/guests"
+        guests.mkdir(parents=True, exist_ok=True)
+        self.d.stop()
+        (guests / "vm%3A100.xml").write_text("<domain type='qemu'><name>r&amp;d</name></domain>")
+        (guests / "vm%3A100.json").write_text('{"version":1,"number":1,"order":1,"state":"stopped","owner":"n1","stop-timeout":-1,"guarded":1}')
+        self.start_daemon()
+        for line in "domain d&r", "domian r&d", "domain r&d":
+            (self.pve / "ha/new").write_text(f"vm: 100\n\t{line}\n\tstate stopped\n")
+            (self.pve / "ha/new").rename(self.pve / "ha/resources.cfg")
+            wait_until(lambda line=line: any("vm:100 stays 'r&d'" in row["summary"] for row in self.doctor("CONFIG")) == (line != "domain r&d"),
+                       "doctor reports only a wrong line")
+            self.assertIn("vm:100", self.d.request("POST", "/nodes/n1/ha-gate", {"domain": "r&d"}).message)
+            self.d.post("/nodes/n1/ha-gate", domain="d&r")
 
     def test_commands_write_the_files_of_proxmox(self):
         self.ha("groupadd", "near", "--nodes", "n1:2", "--restricted", "1", "--comment", "café: 100%")
