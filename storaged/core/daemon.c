@@ -77,6 +77,7 @@
 #include "core/storage/group.h"
 #include "core/storage/storage.h"
 #include "core/storage/twins.h"
+#include "core/volume/held.h"
 #include "core/volume/hold.h"
 #include "core/volume/managed.h"
 #include "core/thin/thin.h"
@@ -489,7 +490,9 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
         int r = job_ha_check_storage(j, d, err) ?: job_lun_check_dependents(j, d, err);
 
         if (r >= 0 && !d->storage) /* its leases must still be found afterwards */
-                r = job_twins_update(j, err);
+                r = job_twins_update(j, d->id, err);
+        if (r >= 0 && d->is_new && !d->is_forced)
+                r = job_held_check_new_id(j, d->storage, err);
         return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 
@@ -500,7 +503,7 @@ static void on_defined(Job *j, Defining *d, bool is_written)
 
         manage_on_defined(j, d, is_written);
         if (is_written)
-                (void) job_twins_update(j, &ignored);
+                (void) job_twins_update(j, d->id, &ignored);
         if (is_written && storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
                 unleased_adopt(j, d);

@@ -5,7 +5,8 @@
  *
  *      {"version": 1, "storages": {ID: {"source", "compared"?}}, "same": {"SOURCE SOURCE": 1}}
  *
- * A storage is compared with the others once. Known pairs are compared regularly, since a mount may be replaced.
+ * A storage is compared with the others once. But an empty directory may only lack its mount, so it proves no
+ * difference: `compared` stays 0, and it is compared again later. So are known pairs, since a mount may be replaced.
  */
 #include "core/storage/twins.h"
 
@@ -13,6 +14,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/vec.h"
 #include "core/config/traits.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/group.h"
@@ -22,6 +24,7 @@
 #include "wire/json-rows.h"
 
 #define REMOVED_MAX 100
+#define CALL_TIMEOUT_USEC (60 * USEC_PER_SEC)
 #define UPDATE_WAIT_USEC (10 * USEC_PER_SEC)
 #define UPDATE_PAUSE_USEC (5 * USEC_PER_MSEC)
 
@@ -134,18 +137,22 @@ const char *twins_find_successor(Core *c, const char *storage)
 
 /* --- comparing directories */
 
+typedef struct Candidate {
+        const StorageConfig *storage;
+        bool is_new, is_marked, has_answered, has_volumes;
+} Candidate;
+
 typedef struct Comparison {
-        Config *config;     /* a copy, which survives a wait */
+        Config *config; /* a copy, which survives a wait */
+        VEC(Candidate) all;
         json_object *pairs; /* {PAIR: whether it is one directory} */
-        StrList compared;   /* the storages for which all others have answered */
-        bool has_news;
 } Comparison;
 
 static void comparison_deinit(Comparison *k)
 {
         (void) config_free(k->config);
+        VEC_DEINIT(&k->all);
         json_object_put(k->pairs);
-        strlist_deinit(&k->compared);
 }
 
 static bool belongs_on_record(const StorageConfig *s)
@@ -160,63 +167,98 @@ static bool can_compare(const Core *c, const StorageConfig *s)
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }
 
-/* 1: the mark was written, found or removed; 0: it was not; -errno: the storage can't tell. */
-static int use_mark(Job *j, const char *storage, const char *how, const char *name)
+/* Takes `args`. It does not wait for a storage that is known to be down. */
+static int ask(Job *j, const Candidate *one, const char *op, json_object *args, json_object **ret)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Core *c = job_get_core(j);
-        const StorageConfig *s = core_find_usable(c, storage, &why);
-        enum storage_state state = s ? storage_get_status(c, s)->state : STORAGE_INACTIVE;
-        AUTO_JSON *answer = NULL;
-        JobCall *call;
-        int r;
+        AUTO_JSON *owned = args;
+        const StorageConfig *s = core_find_usable(job_get_core(j), one->storage->id, &why);
+        const StorageCall call = { op, owned, .fd = -1, .timeout_usec = CALL_TIMEOUT_USEC, .needs_activation = true };
 
-        if (state == STORAGE_INACTIVE || state == STORAGE_UNRESPONSIVE)
+        if (!s || !owned || storage_get_status(job_get_core(j), s)->state == STORAGE_INACTIVE)
                 return -EHOSTDOWN;
-        call = job_call_new(j, &why, "comparing storage '%s' with the others", storage);
-        if (!call)
-                return why.code;
-        identity_tell(c, &(IdentityCall) { .storage = storage, .mark = how, .name = name }, job_call_on_reply, call);
-        r = job_call_wait(call, NULL, NULL, &answer, &why);
+        return job_storage(j, s, &call, ret, &why);
+}
+
+/* 1: the mark was written, found or removed; 0: it was not; -errno: the storage can't tell. */
+static int use_mark(Job *j, const Candidate *one, const char *how, const char *name)
+{
+        AUTO_JSON *answer = NULL;
+        int r = ask(j, one, "identify", TEXTS("mark", how, "name", name), &answer);
+
         return r < 0 ? r : str_eq(json_get_string(answer, "mark"), how);
 }
 
-static int compare_one(Job *j, Comparison *k, const StorageConfig *s)
+static bool has_volumes(Job *j, const Candidate *one)
 {
-        Core *c = job_get_core(j);
-        bool is_new = !json_get(find_row(get_part(c, "storages"), s), "compared");
-        bool is_complete = true, is_marked = false;
-        const char *source = storage_get_source(s);
+        AUTO_JSON *rows = NULL;
+
+        return ask(j, one, "list", json_object_new_object(), &rows) >= 0 && json_count_rows(rows) > 0;
+}
+
+/* Compares one storage with all others, or only with its known twins. */
+static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with_all)
+{
+        const char *source = storage_get_source(one->storage);
+        char mark[IDENTITY_MARK_SIZE] = "";
+        int r = 0;
+
+        VEC_EACH (other, &k->all) {
+                const PairName pair = name_pair(source, storage_get_source(other->storage));
+                bool was_same = json_get(get_part(job_get_core(j), "same"), pair.text);
+                int found;
+
+                if (r < 0 || !(is_with_all || was_same) || str_eq(source, storage_get_source(other->storage)) ||
+                    json_get(k->pairs, pair.text) || !storage_has_same_image_dir(one->storage, other->storage))
+                        continue;
+                if (!mark[0]) {
+                        identity_make_mark(mark);
+                        if (use_mark(j, one, "write", mark) <= 0)
+                                return 0;
+                }
+                found = use_mark(j, other, "look", mark);
+                if (found > 0 && !was_same)
+                        log_info("storages '%s' and '%s' are one directory, so they share their leases",
+                                 one->storage->id, other->storage->id);
+                if (found > 0 || (found == 0 && was_same && has_volumes(j, one) && has_volumes(j, other)))
+                        r = json_add_bool01(k->pairs, pair.text, found);
+        }
+        if (mark[0])
+                (void) use_mark(j, one, "remove", mark); /* the plugin removes marks that stay */
+        return r;
+}
+
+/*
+ * Comparing each pair would take too long. So all new storages get the same mark, one after the other, and only a
+ * storage that has it without having written it is compared with each of the others.
+ */
+static int compare_all(Job *j, Comparison *k)
+{
         char mark[IDENTITY_MARK_SIZE];
+        bool is_any_marked = false;
         int r = 0;
 
         identity_make_mark(mark);
-        for (size_t i = 0; r >= 0 && i < k->config->n_storages; i++) {
-                const StorageConfig *other = k->config->storages[i];
-                const PairName pair = name_pair(source, storage_get_source(other));
-                bool was_same = json_get(get_part(c, "same"), pair.text);
+        for (size_t i = 0; r >= 0 && i < 2 * k->all.n; i++) {
+                Candidate *one = &k->all.items[i % k->all.n];
                 int found;
 
-                if (!(is_new || was_same) || !can_compare(c, other) || str_eq(source, storage_get_source(other)) ||
-                    json_get(k->pairs, pair.text) || !storage_has_same_image_dir(s, other))
+                if (one->is_new != (i < k->all.n))
                         continue;
-                if (!is_marked && use_mark(j, s->id, "write", mark) <= 0)
-                        return 0;
-                is_marked = true;
-                found = use_mark(j, other->id, "look", mark);
-                is_complete &= found >= 0;
-                if (found < 0)
-                        continue;
-                k->has_news |= found != was_same;
-                if (found && !was_same)
-                        log_info("storages '%s' and '%s' are one directory, so they share their leases", s->id,
-                                 other->id);
-                r = json_add_bool01(k->pairs, pair.text, found);
+                found = is_any_marked ? use_mark(j, one, "look", mark) : 0;
+                if (found == 0 && one->is_new && k->all.n > 1) {
+                        one->is_marked = use_mark(j, one, "write", mark) > 0;
+                        is_any_marked |= one->is_marked;
+                        found = one->is_marked ? 0 : -EIO;
+                }
+                one->has_answered = found >= 0;
+                one->has_volumes = !one->is_new || k->all.n == 1 || (found >= 0 && has_volumes(j, one));
+                r = compare_one(j, k, one, found > 0);
         }
-        if (is_marked)
-                (void) use_mark(j, s->id, "remove", mark); /* the plugin removes marks that stay */
-        k->has_news |= is_new && is_complete;
-        return r >= 0 && is_complete ? strlist_adds(&k->compared, s->id) : r;
+        VEC_EACH (one, &k->all)
+                if (one->is_marked)
+                        (void) use_mark(j, one, "remove", mark);
+        return r;
 }
 
 /* --- updating the record */
@@ -247,9 +289,11 @@ static int apply(const Comparison *k, json_object *record)
 
                 if (belongs_on_record(s) && !find_row(rows, s))
                         r = json_add(rows, s->id, TEXTS("source", storage_get_source(s)));
-                if (r >= 0 && strlist_has(&k->compared, s->id))
-                        r = json_add_bool01(json_get(rows, s->id), "compared", true);
         }
+        VEC_EACH (one, &k->all)
+                r = r
+                            ?: json_add_bool01(json_get(rows, one->storage->id), "compared",
+                                               one->has_answered && one->has_volumes);
         json_object_object_foreach (k->pairs, pair, is_same) {
                 if (!json_object_get_boolean(is_same))
                         json_object_object_del(same, pair);
@@ -271,25 +315,13 @@ static int edit(Job *j, const char *text, size_t len, void *comparison, StrBuf *
         return r;
 }
 
-/* Whether a storage was added or removed since the record was written; or was not compared yet. */
-static bool is_outdated(Core *c, bool counts_comparisons)
+static bool has_news(Core *c, const Comparison *k)
 {
-        json_object *rows = get_part(c, "storages");
+        json_object *record = (json_object *) cluster_file_get(c, &twins_file);
+        AUTO_JSON *next = NULL;
 
-        if (!rows)
-                return false;
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-
-                if (belongs_on_record(s) && !find_row(rows, s))
-                        return true;
-                if (counts_comparisons && can_compare(c, s) && !json_get(find_row(rows, s), "compared"))
-                        return true;
-        }
-        json_object_object_foreach (rows, id, row)
-                if (json_get(row, "compared") && !config_find(c->config, id))
-                        return true;
-        return false;
+        return !record || json_object_deep_copy(record, &next, NULL) < 0 || apply(k, next) < 0 ||
+               !json_object_equal(record, next);
 }
 
 static int update(Job *j, void *data, struct storaged_error *err)
@@ -303,12 +335,16 @@ static int update(Job *j, void *data, struct storaged_error *err)
         if (c->is_config_unknown || node_check_quorum(c, NULL, NULL) < 0)
                 return 0;
         r = k.pairs ? config_parse(c->schema, text, strlen(text), &k.config) : -ENOMEM;
-        for (size_t i = 0; r >= 0 && i < k.config->n_storages; i++)
-                if (can_compare(c, k.config->storages[i]))
-                        r = compare_one(j, &k, k.config->storages[i]);
-        if (r < 0)
+        for (size_t i = 0; r >= 0 && i < k.config->n_storages; i++) {
+                const StorageConfig *s = k.config->storages[i];
+                const Candidate one = { s, .is_new = !json_get_bool(find_row(get_part(c, "storages"), s), "compared",
+                                                                    false) };
+
+                r = can_compare(c, s) ? VEC_PUSH(&k.all, one) : 0;
+        }
+        if (r < 0 || compare_all(j, &k) < 0)
                 return error_oom(err);
-        return k.has_news || is_outdated(c, false) ? job_edit_file(j, &twins_file, edit, &k, err) : 0;
+        return has_news(c, &k) ? job_edit_file(j, &twins_file, edit, &k, err) : 0;
 }
 
 /* The delay lets the node that has changed storage.cfg do the work. Whoever needs the result asks for it sooner. */
@@ -324,18 +360,39 @@ const Duty twins_duty = {
         .failure = "can't record which storages have the same volumes",
 };
 
-int job_twins_update(Job *j, struct storaged_error *err)
+/* Whether the record knows that the storage was added, or removed. */
+static bool is_on_record(Core *c, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        json_object *row;
+
+        if (!s)
+                return !json_get(json_get(get_part(c, "storages"), storage), "compared");
+        if (!belongs_on_record(s) || !c->files)
+                return true;
+        row = find_row(get_part(c, "storages"), s);
+        return row && (json_get(row, "compared") || !can_compare(c, s));
+}
+
+bool twins_id_was_elsewhere(Core *c, const StorageConfig *s)
+{
+        json_object *rows = get_part(c, "storages");
+
+        return json_get(rows, s->id) && !find_row(rows, s);
+}
+
+int job_twins_update(Job *j, const char *storage, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         int r = 0;
 
-        /* Once for each storage.cfg: a storage that can't be compared must not delay every start. */
+        if (is_on_record(c, storage))
+                return 0;
+        /* Once for each storage.cfg: a record that can't be written must not delay every start. */
         if (!str_eq(c->twins.digest, c->config->digest)) {
                 (void) snprintf(c->twins.digest, sizeof(c->twins.digest), "%s", c->config->digest);
-                if (is_outdated(c, true)) {
-                        c->twins.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
-                        duty_begin(c, &twins_duty);
-                }
+                c->twins.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
+                duty_begin(c, &twins_duty);
         }
         while (r >= 0 && now_usec() < c->twins.wait_end_usec && duty_is_running(c, &twins_duty))
                 r = job_sleep(j, UPDATE_PAUSE_USEC, err);

@@ -14,8 +14,10 @@
 int twins_list(Core *c, const char *storage, StrList *ret);
 /* The id itself, or if that storage was removed, the id of a twin that this node can use. Borrowed until a wait. */
 const char *twins_find_successor(Core *c, const char *storage);
-/* Brings the record up to date after a change of storage.cfg. After some seconds it stops waiting for that. */
-int job_twins_update(Job *j, struct storaged_error *err);
+/* Whether the last storage with this id had another source. */
+bool twins_id_was_elsewhere(Core *c, const StorageConfig *s);
+/* Brings the record up to date if it lacks that storage. After some seconds it stops waiting for that. */
+int job_twins_update(Job *j, const char *storage, struct storaged_error *err);
 
 extern const ClusterFileType twins_file;
 extern const Duty twins_duty;

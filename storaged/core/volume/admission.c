@@ -58,14 +58,13 @@ static void describe_access(VolumeJob *v)
 int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
-        const StorageConfig *s = config_find(v->core->config, v->storage);
         bool has_volume = volume_op_has(v->op, OP_VOLUME);
         int r = 0;
 
         (void) ret;
         if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
-                if (has_volume && s && s->is_shared)
-                        r = job_twins_update(j, err);
+                if (has_volume)
+                        r = job_twins_update(j, v->storage, err);
                 r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
         }
         if (r < 0 || !has_volume)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "core/storage/twins.h"
 #include "core/volume/lease.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -130,4 +131,28 @@ int held_check_lun(Core *c, const char *volid, struct storaged_error *err)
         int r = search(c, &(Search) { note_same_lun, &s }, err);
 
         return s.found.code < 0 ? error_set(err, s.found.code, "%s", s.found.text) : r;
+}
+
+static int check_no_leases(Core *c, void *storage, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList leases = { 0 };
+        int r = lease_list(&c->paths, storage, false, &leases, err);
+
+        VEC_EACH (e, &leases)
+                if (e->data && lease_is_valid(e->data))
+                        return error_set_param(err, -EBUSY, "storage",
+                                               "volume '%s' of the removed storage with this id is still active on "
+                                               "node '%s': stop its guest, choose another id, or use --force",
+                                               json_get_string(e->data, "volume"), json_get_string(e->data, "node"));
+        return r;
+}
+
+/* Without a successor, nothing reaches that data, and its leases could not be released. */
+int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        if (!twins_id_was_elsewhere(c, s) || str_eq(twins_find_successor(c, s->id), s->id))
+                return 0;
+        return job_aside(j, check_no_leases, s->id, err);
 }

@@ -18,3 +18,5 @@ const char *job_held_pick(Job *j, const StrList *volids);
 /* In a thread. -EBUSY if any node holds this whole LUN under another id. This node counts too, as two leases could
  * later move to different nodes. */
 int held_check_lun(Core *c, const char *volid, struct storaged_error *err);
+/* -EBUSY if the id of this new storage still has leases that protect other data. */
+int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err);

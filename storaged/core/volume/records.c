@@ -10,6 +10,7 @@
 #include "core/nodes/fenced.h"
 #include "core/storage/twins.h"
 #include "core/volume/shared-disk.h"
+#include "core/volume/volume.h"
 
 #define SET_TEXT(to, text) ((void) snprintf(to, sizeof(to), "%s", text))
 #define EACH_ID(id, v) for (VolumeId *id = (v)->ids; id < (v)->ids + (v)->n_ids; id++)
@@ -108,6 +109,23 @@ static int load_lease(const Core *c, VolumeRecords *v, VolumeId *id, struct stor
         return 0;
 }
 
+static bool is_id_of(VolumeRecords *v, const char *volid)
+{
+        EACH_ID (id, v)
+                if (!id->is_removed && volid_is_same(volid, id->volid))
+                        return true;
+        return false;
+}
+
+/* A move between two ids shows that their storages are no longer twins. */
+static void drop_other_side(VolumeRecords *v, const Mark *m)
+{
+        const char *other = volid_is_same(m->from, v->volid) ? m->to : is_id_of(v, m->to) ? m->from : NULL;
+
+        EACH_ID (id, v)
+                id->is_apart |= id != v->ids && volid_is_same(other, id->volid);
+}
+
 static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
 {
         AUTO(mark_deinit) Mark m = { 0 };
@@ -116,14 +134,12 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
 
         if (r < 0 || m.state == MARK_NONE)
                 return r;
-        /* A move between two storages shows that they are no longer twins. */
-        if (m.to && id != v->ids && !id->is_removed &&
-            (volid_is_same(m.from, v->volid) || volid_is_same(m.to, v->volid)))
-                return 0;
+        drop_other_side(v, &m);
         id->has_mark = true;
-        if (v->mark.state != MARK_NONE)
+        if (id->is_apart || v->mark.state != MARK_NONE || (id->is_removed && m.identity == 0))
                 return 0;
         v->mark.state = m.state;
+        v->mark.ctime = id->is_removed ? m.identity : 0;
         v->is_moving = m.state != MARK_MOVED && m.state != MARK_ROLLING_BACK;
         SET_TEXT(v->mark.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
         SET_TEXT(v->mark.to, m.to ?: "?");
@@ -134,12 +150,31 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
 static int load_marks(Core *c, void *data, struct storaged_error *err)
 {
         VolumeRecords *v = data;
+        size_t n = 0;
         int r = 0;
 
         EACH_ID (id, v)
                 if (r >= 0 && !id->is_foreign)
                         r = load_mark(&c->paths, v, id, err);
+        EACH_ID (id, v)
+                if (!id->is_apart)
+                        (void) memmove(&v->ids[n++], id, sizeof(*id));
+        v->n_ids = n;
         return r;
+}
+
+/* Other data may have taken the place of a removed storage, so its mark counts only for the very file that it was for.
+ */
+static void confirm_mark(Job *j, VolumeRecords *v)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        VolumeCall stat = { VOLUME_STAT, storage };
+        AUTO_JSON *row = NULL;
+        int r = volid_split(v->volid, storage, &stat.volname, &ignored) ?: job_volume(j, &stat, &row, &ignored);
+
+        if (r == -ENOENT || (r >= 0 && json_get_int(row, "ctime", 0) != v->mark.ctime))
+                v->mark.state = MARK_NONE;
 }
 
 static int load_leases(Core *c, void *data, struct storaged_error *err)
@@ -161,7 +196,7 @@ static int load_all(Core *c, void *data, struct storaged_error *err)
 {
         AUTO_JSON *fenced = NULL;
         VolumeRecords *v = data;
-        int r = load_leases(c, v, err) ?: load_marks(c, v, err);
+        int r = load_marks(c, v, err) ?: load_leases(c, v, err);
 
         if (r < 0 || v->is_local)
                 return r;
@@ -182,6 +217,8 @@ static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, 
 
         if (r >= 0)
                 r = job_aside(j, load, v, err);
+        if (r >= 0 && v->mark.ctime != 0)
+                confirm_mark(j, v);
         if (r >= 0 && load == load_all)
                 r = job_holds_find(j, volid, &v->holds, err);
         if (r >= 0)

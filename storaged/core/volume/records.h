@@ -10,6 +10,7 @@ typedef struct VolumeId {
         char volid[VOLID_MAX];
         char holders[2][NODE_NAME_MAX];
         bool has_mark;
+        bool is_apart;   /* it has turned out to be another volume */
         bool is_removed; /* its storage */
         bool is_foreign; /* its storage is shared and ours is not, so its lease is only read */
 } VolumeId;
@@ -21,6 +22,7 @@ typedef struct VolumeRecords {
         struct {
                 enum mark_state state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
+                int64_t ctime; /* that the volume must have for the mark to count; 0: any */
         } mark;
         Holds holds;
         struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */

@@ -66,6 +66,12 @@ class OneWriter(ClusterfsTest):
                 self.denied(n2, "is active on node 'n1'", verb[0], f"{storage}:{NAME}", *verb[1:])
             self.assertEqual(self.holders(storage), ["n1"])
 
+        with self.subTest("a mount that is missing for a moment separates no twins"):
+            run("umount", "-l", self.tmp + "/bound")
+            self.add("meanwhile")
+            run("mount", "--bind", self.pool, self.tmp + "/bound")
+            self.denied(n2, "is active on node 'n1'", "activate", f"bound:{NAME}")
+
         with self.subTest("a volume of the same name elsewhere is another one"):
             for storage, *more in ("apart", None), ("beside", self.pool, "--content-dirs", "images=other"):
                 self.add(storage, *more)
@@ -89,6 +95,7 @@ class OneWriter(ClusterfsTest):
                 n1.d.pvesm("remove", storage)
             self.add("again", self.pool)
             self.denied(n2, "is active on node 'n1'", "activate", f"again:{NAME}")
+            self.denied(n1, "is still active on node 'n1'", "add", "dir", "one", "--path", self.tmp + "/elsewhere", "--shared", "1")
             n1.d.pvesm("deactivate", self.volid)
             n2.d.pvesm("activate", f"again:{NAME}")
             n2.d.pvesm("deactivate", f"again:{NAME}")
@@ -101,6 +108,19 @@ class OneWriter(ClusterfsTest):
             self.denied(n2, "is outdated", "activate", f"hand:{NAME}")
             n2.d.pvesm("unmark", f"hand:{NAME}")
             n2.d.pvesm("activate", f"again:{NAME}")
+
+    def test_the_marks_of_a_removed_storage_stay_with_its_data(self):
+        d, new = self.n1.d, self.add("new")
+        d.pvesm("move", self.volid, "new")
+        d.pvesm("remove", "one")
+        self.add("again", self.pool)
+        self.denied(self.n1, "is outdated", "activate", f"again:{NAME}")
+        for storage in "again", "new":
+            d.pvesm("remove", storage)
+        os.rename(self.pool, self.tmp + "/retired")
+        os.rename(new, self.pool)
+        self.add("new", self.pool)
+        d.pvesm("activate", f"new:{NAME}")
 
     def begin_copy(self):
         d = self.n1.d
