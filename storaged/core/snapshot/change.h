@@ -81,7 +81,7 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 /* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 
-/* --- rollback.c: before the first disk is rolled back. After any failure, wake rollback_duty. */
+/* --- rollback.c: before the first disk is rolled back. */
 int rollback_mark(Job *j, const Change *c, struct storaged_error *err);
 
 /* --- settle.c */

@@ -216,20 +216,16 @@ static int check_rollback(Job *j, Command *c, struct storaged_error *err)
 static int roll_back(Job *j, Command *c, struct storaged_error *err)
 {
         int r = change_hold(job_get_core(j), c->change, err) ?: check_rollback(j, c, err);
-        bool is_decided;
 
         if (r < 0)
                 return r;
         job_undo(j);
-        r = rollback_mark(j, c->change, err);
-        is_decided = r >= 0 && c->needs.n > 1;
+        if (c->needs.n > 1)
+                r = rollback_mark(j, c->change, err);
         for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
                 r = call_disk(j, c, i, VOLUME_ROLLBACK, err);
-        if (r < 0 && is_decided)
-                job_log(j,
-                        "WARN: storaged keeps trying, and the guest can't start until all its disks are rolled back");
-        if (r < 0)
-                duty_want(job_get_core(j), &rollback_duty, 0);
+        if (r < 0 && c->needs.n > 1)
+                job_log(j, "WARN: not all disks are rolled back: repeat the rollback before you start the guest");
         return r;
 }
 

@@ -21,4 +21,4 @@ void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdat
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 
 /* Finishes or undoes what an earlier storaged has left. */
-extern const Duty snapshot_duty, rollback_duty;
+extern const Duty snapshot_duty;

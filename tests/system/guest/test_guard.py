@@ -61,27 +61,20 @@ class Rollback(DaemonTest):
         self.d.pvesm("snapshot", "add", self.volids[1], "later")
         self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
 
-    def interrupt(self, fault):
-        self.d.stop()
-        self.start_daemon(env={"STORAGED_FAULTS": fault})
-        self.assertNotEqual(self.d.pvesm("guest", "snapshot", "rollback", "100", "before", check=False).rc, 0)
-
-    def recovers_to(self, pattern):
-        self.d.kill()
-        self.start_daemon()
-        for volid in self.volids:
-            wait_until(lambda volid=volid: self.d.pvesm("activate", volid, check=False).rc == 0, "it can be used again", pause=0.2)
-            self.d.pvesm("deactivate", volid)
-        self.on_both("-r", "-c", f"read -P {pattern} 0 64k")
-
-    def test_an_interrupted_rollback_changes_all_disks_or_none(self):
+    def test_a_guest_does_not_start_after_half_a_rollback(self):
+        command = ("guest", "snapshot", "rollback", "100", "before")
         self.prepare("--snapshot-as-volume-chain", "1", "--shared", "1")
-        self.interrupt("rollback.marked=kill")
-        self.recovers_to(7)
-        self.interrupt("dir.rollback.created=kill")
-        wait_until(lambda: "has not finished" in self.d.pvesm("activate", self.volids[1], check=False).err, "the second disk is refused", pause=0.2)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "dir.rollback.created=kill"})
+        self.assertNotEqual(self.d.pvesm(*command, check=False).rc, 0)
+        self.d.stop()
+        self.start_daemon()
+        self.cli_refused(self.d.pvesm("activate", self.volids[1], check=False), 255, "has not finished")
         self.assertIn("rolling-back", self.d.pvesm("work", "list").out)
-        self.recovers_to(0)
+        self.d.pvesm(*command)
+        self.on_both("-r", "-c", "read -P 0 0 64k")
+        for volid in self.volids:
+            self.d.pvesm("activate", volid)
 
     def test_no_disk_changes_if_one_has_a_bitmap(self):
         self.prepare()
