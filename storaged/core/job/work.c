@@ -185,8 +185,10 @@ int work_of_mark(json_object *record, Work w, WorkList *list)
         w.since = json_get_int(record, "since", w.since);
         w.state = WORK_UNKNOWN;
         w.undo = "pvesm unmark {name}";
-        if (str_eq(w.step, "rolling-back"))
+        if (str_eq(w.step, "rolling-back")) {
                 w.kind = "snapshot";
+                w.state = WORK_STOPPED;
+        }
         return str_eq(w.step, "moved") || str_eq(w.step, "incomplete") ? 0 : work_list_add(list, &w);
 }
 

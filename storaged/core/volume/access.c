@@ -45,14 +45,14 @@ unsigned volume_access_get_voided(const VolumeAccess *a)
         if (a->intent == TO_TAKE_OVER)
                 return 1u << HOLD_READ | 1u << HOLD_REWRITE;
         if (a->has_hold && (rules[a->intent] & NO_READER))
-                return 1u << HOLD_READ | 1u << HOLD_READ_CONSTANT;
+                return 1u << HOLD_READ | (a->keeps_snapshots ? 0 : 1u << HOLD_READ_CONSTANT);
         return a->intent == TO_RUN && !a->is_move ? 1u << HOLD_READ : 0;
 }
 
 int volume_access_check_holds(const Holds *holds, const char *volid, const VolumeAccess *a, struct storaged_error *err)
 {
         const char *rewriter = holds->of[HOLD_REWRITE].node;
-        enum hold_kind reader = holds->of[HOLD_READ].node[0] ? HOLD_READ : HOLD_READ_CONSTANT;
+        enum hold_kind reader = holds->of[HOLD_READ].node[0] || a->keeps_snapshots ? HOLD_READ : HOLD_READ_CONSTANT;
         bool minds_other_nodes = a->intent != TO_TAKE_OVER && a->intent != TO_RELEASE;
 
         if (!(rules[a->intent] & NO_REWRITE))

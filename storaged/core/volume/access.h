@@ -26,9 +26,10 @@ typedef struct VolumeAccess {
         uint64_t now_s;                                      /* TO_RUN, TO_TAKE_OVER */
         enum { MODE_ANY, MODE_EXCLUSIVE, MODE_SHARED } mode; /* likewise */
         bool is_new_guest;                                   /* TO_RUN: it is certain that no guest here has it yet */
-        bool needs_lease; /* TO_RESUME, TO_GROW: nothing else shows that no other node has the volume */
-        bool is_move;     /* by the move that has marked it */
-        bool has_hold;    /* by the task that has HOLD_SNAPSHOTS */
+        bool needs_lease;     /* TO_RESUME, TO_GROW: nothing else shows that no other node has the volume */
+        bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
+        bool is_move;         /* by the move that has marked it */
+        bool has_hold;        /* by the task that has HOLD_SNAPSHOTS */
 } VolumeAccess;
 
 enum access_step {

@@ -17,6 +17,13 @@
 
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
+static bool has_files(const VolumeJob *v)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+
+        return s && s->type && s->type->naming == STORAGED_NAMING_FILE;
+}
+
 /* --- the lock and the decision */
 
 static enum volume_intent get_intent(const VolumeJob *v)
@@ -43,6 +50,19 @@ static enum volume_intent get_intent(const VolumeJob *v)
         return json_get_bool(v->args, "force", false) ? TO_TAKE_OVER : TO_RUN;
 }
 
+/* Snapshots inside a file share its tables with the volume. */
+static bool keeps_snapshots(const VolumeJob *v)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        const char *step = json_get_string(v->args, "step");
+
+        if (!v->is_disk || (has_files(v) && !storage_has_chains(s)))
+                return false;
+        if (v->op == &volume_ops[VOLUME_STEP_CHAIN])
+                return !str_eq(step, "drop") && !str_eq(step, "replace");
+        return v->op == &volume_ops[VOLUME_SNAPSHOT] || v->op == &volume_ops[VOLUME_RESIZE];
+}
+
 static void describe_access(VolumeJob *v)
 {
         const char *mode = json_get_string(v->args, "mode");
@@ -52,6 +72,7 @@ static void describe_access(VolumeJob *v)
         a->node = v->core->node;
         a->now_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         a->mode = str_eq(mode, "shared") ? MODE_SHARED : str_eq(mode, "exclusive") ? MODE_EXCLUSIVE : MODE_ANY;
+        a->keeps_snapshots = keeps_snapshots(v);
         a->is_new_guest = json_get(v->args, "reclaim");
 }
 
@@ -176,20 +197,36 @@ static bool is_cut_off(int r)
                (r < 0 && r != -ECANCELED && guard_get_silence_usec() > 0);
 }
 
-/* A ctime has whole seconds, so a write in the same second would not show. */
-static int note_ctime(Job *j, VolumeJob *v, bool may_be_in_use, struct storaged_error *err)
+/* Whether the wait for the lock may have been for another volume. */
+static bool shares_its_lock(const VolumeJob *v)
 {
-        int r = get_ctime(j, v, &v->source_ctime, err);
-        int64_t now = (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
+        const StorageConfig *s = config_find(v->core->config, v->storage);
 
-        return r >= 0 && may_be_in_use && v->source_ctime >= now - 1 ? job_sleep(j, USEC_PER_SEC, err) : r;
+        return !storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS) ||
+               (s->is_shared && !volume_locks_are_agreed(v->core));
 }
 
+static void warn_of_writers(Job *j, const VolumeJob *v)
+{
+        Task *task = v->task ?: job_get_task(j);
+
+        if (task && v->source_ctime == 0 && !json_get(v->args, "snapshot"))
+                task_log(task, "volume '%s' may be in use: the result is only consistent if nothing writes to it",
+                         v->volid);
+}
+
+static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        int64_t ctime = 0;
+        int r = v->source_ctime != 0 ? get_ctime(j, v, &ctime, err) : 0;
+
+        return r >= 0 && ctime != v->source_ctime ? hold_report_void(v->hold, err) : r;
+}
+
+/* A running guest, or a node that does not see the hold, may write. Only a file shows whether it has. */
 int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
-        Task *task = v->task ?: job_get_task(j);
-        const StorageConfig *s;
         bool may_be_in_use;
         int r;
 
@@ -198,33 +235,34 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
                 return 0;
         r = volume_job_admit(j, v, ret, err) ?: job_hold_publish(j, v->hold, v->lock, err);
         v->lock = cluster_lock_release(v->lock);
-        if (r < 0 && !is_cut_off(r))
+        if (r < 0 && !is_cut_off(r) && !(r == -ETIMEDOUT && shares_its_lock(v)))
                 return r;
-        if (json_get(v->args, "snapshot"))
-                return 0;
-        /* A guest, or a node that does not see the hold, may write. Only a file shows afterwards whether it has. */
         may_be_in_use = r < 0 || lease_is_held(&v->records->lease) || v->records->is_shared_disk;
-        s = config_find(v->core->config, v->storage);
-        if (s && s->type && s->type->naming == STORAGED_NAMING_FILE)
-                return may_be_in_use || (s->is_shared && !volume_locks_are_agreed(v->core))
-                               ? note_ctime(j, v, may_be_in_use, err)
-                               : 0;
-        if (task && may_be_in_use)
-                task_log(task, "volume '%s' may be in use: the result is only consistent if nothing writes to it",
-                         v->volid);
-        return 0;
+        v->is_hold_enough = !may_be_in_use && (v->records->is_local || volume_locks_are_agreed(v->core));
+        r = has_files(v) && !json_get(v->args, "snapshot") ? get_ctime(j, v, &v->source_ctime, err) : 0;
+        if (r < 0 || !may_be_in_use)
+                return r;
+        warn_of_writers(j, v);
+        if (v->source_ctime < (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC) - 1)
+                return 0;
+        /* A ctime has whole seconds, so a write in the same second would not show. */
+        return job_sleep(j, USEC_PER_SEC, err) ?: check_ctime(j, v, err);
 }
 
 int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
-        int64_t ctime = v->source_ctime;
-        int r = v->failure.code == 0 && ctime != 0 ? get_ctime(j, v, &ctime, err) : 0;
+        int r = v->failure.code == 0 && !v->is_hold_enough ? check_ctime(j, v, err) : 0;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int finished = job_hold_finish(j, v->hold, &why);
 
         (void) ret;
-        if (r >= 0 && ctime != v->source_ctime)
-                hold_set_void(v->hold);
-        return job_hold_finish(j, v->hold, err) ?: r;
+        if (r < 0 || finished >= 0 || v->failure.code < 0)
+                return r;
+        if (finished == -ESTALE || !is_cut_off(finished))
+                return error_set(err, finished, "%s", why.text);
+        warn_of_writers(j, v);
+        return check_ctime(j, v, err);
 }
 
 int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,

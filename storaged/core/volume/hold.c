@@ -205,9 +205,11 @@ int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct stor
         return r;
 }
 
-void hold_set_void(VolumeHold *h)
+int hold_report_void(const VolumeHold *h, struct storaged_error *err)
 {
-        h->is_void = true;
+        return error_set(err, -ESTALE,
+                         "volume '%s' was activated or changed while this task used it: stop its guest, and try again",
+                         h->volid);
 }
 
 int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err)
@@ -219,16 +221,11 @@ int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err)
                                 ?: job_record_remove(j, RECORD_HOLD, h->record, NULL, err);
 
                 if (r < 0)
-                        return r;
+                        return h->is_void ? hold_report_void(h, err) : r;
                 h->is_void |= !o;
                 free(TAKE(h->record));
         }
-        if (h->is_void)
-                return error_set(err, -ESTALE,
-                                 "volume '%s' was activated or changed while this task used it: stop its guest, and "
-                                 "try again",
-                                 h->volid);
-        return 0;
+        return h->is_void ? hold_report_void(h, err) : 0;
 }
 
 /* --- what a crash has left */

@@ -30,8 +30,8 @@ int hold_new(Core *c, const char *volid, enum hold_kind kind, const char *operat
 VolumeHold *hold_free(VolumeHold *h);
 /* Under the volume's lock: the task begins now. */
 int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct storaged_error *err);
-/* The task itself has found that the volume was written. */
-void hold_set_void(VolumeHold *h);
+/* Returns -ESTALE, for a task that has found by itself that the volume was written. */
+int hold_report_void(const VolumeHold *h, struct storaged_error *err);
 /* The task has ended: removes the record. -ESTALE: the hold had become void. */
 int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err);
 

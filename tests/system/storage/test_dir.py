@@ -396,6 +396,7 @@ class Dir(DaemonTest):
         return to
 
     def test_directories_on_another_disk(self):
+        self.d.settled("st", "active")  # its activation creates these directories
         big = {name: self.moved(name) for name in ("dump", "template", "images")}
         vol = self.qcow2()
         qemu_write(self.d.path(vol), 0x21, 0, MiB, "qcow2")

@@ -156,10 +156,24 @@ static void a_guest_resumes_without_a_lease_only_if_something_else_vouches(void 
         assert_int_equal(ask(TO_RESUME, "n1"), ACCESS_GRANT);
 }
 
+static void a_snapshot_is_added_while_another_is_exported(void **state)
+{
+        VolumeAccess a = { TO_CHANGE, "n2", .keeps_snapshots = true };
+
+        (void) state;
+        assert_true(set_state(HOLD_READ));
+        assert_int_equal(volume_access_next(&v, &a, NULL), -EBUSY);
+        assert_true(set_state(HOLD_READ_CONSTANT));
+        assert_int_equal(volume_access_next(&v, &a, NULL), ACCESS_GRANT);
+        a.has_hold = true;
+        assert_int_equal(volume_access_get_voided(&a), 1u << HOLD_READ);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(nothing_unsafe_is_granted),
+                cmocka_unit_test(a_snapshot_is_added_while_another_is_exported),
                 cmocka_unit_test(a_guest_is_never_kept_down_without_a_reason),
                 cmocka_unit_test(a_guest_resumes_without_a_lease_only_if_something_else_vouches),
         };
