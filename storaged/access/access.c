@@ -125,7 +125,7 @@ bool access_has_denials(Core *c, const char *caller)
 
 const char *access_name_guest(const char *id)
 {
-        return id && id[0] && !id[strspn(id, "0123456789")] ? id : NULL;
+        return id && guest_id_is_valid(id) ? id : NULL;
 }
 
 static bool is_for_all_guests(const char *content)

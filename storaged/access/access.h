@@ -30,7 +30,7 @@ int access_require(Core *c, const char *caller, Privileges any, const char *path
 /* Whether NoAccess takes all privileges there, or on any path. */
 bool access_is_denied(Core *c, const char *caller, const char *path, const char *name);
 bool access_has_denials(Core *c, const char *caller);
-/* The name below /vms for the id of a guest. NULL unless it is a VMID: then the ACLs on /vms itself decide. */
+/* The name below /vms for the id of a guest. NULL if a path can't hold it: then the ACLs on /vms itself decide. */
 const char *access_name_guest(const char *id);
 
 /* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */

@@ -4,8 +4,6 @@
 
 #include <fnmatch.h>
 
-#include "base/parse.h"
-
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define WORD LETTERS "0123456789.-_"
 #define USER_CHARACTERS_MAX 64
@@ -33,6 +31,11 @@ bool pool_id_is_valid(const char *id)
                 id += len + 1;
         }
         return false;
+}
+
+bool guest_id_is_valid(const char *id)
+{
+        return group_id_is_valid(id) && strlen("/vms/") + strlen(id) < ACL_PATH_MAX;
 }
 
 bool user_id_is_valid(const char *id)
@@ -119,11 +122,9 @@ bool acl_path_is_known(const char *path)
                                                 "/vms",
                                                 NULL };
         const char *pool = str_skip(path, "/pool/"), *guest = str_skip(path, "/vms/");
-        uint32_t vmid;
 
         for (size_t i = 0; patterns[i]; i++)
                 if (fnmatch(patterns[i], path, FNM_PATHNAME) == 0)
                         return true;
-        return str_skip(path, "/sdn/") || (pool && pool_id_is_valid(pool)) ||
-               (guest && parse_vmid(guest, strlen(guest), &vmid) >= 0);
+        return str_skip(path, "/sdn/") || (pool && pool_id_is_valid(pool)) || (guest && guest_id_is_valid(guest));
 }

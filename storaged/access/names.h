@@ -14,6 +14,8 @@ bool realm_id_is_valid(const char *id);
 /* Also for roles. */
 bool group_id_is_valid(const char *id);
 bool pool_id_is_valid(const char *id);
+/* Whether a guest's VMID or name can be a part of an ACL path, and a member of a pool. */
+bool guest_id_is_valid(const char *id);
 
 /* "ci" of "ann@pve!ci"; NULL if the id is not that of a token. Borrowed. */
 const char *token_id_get_name(const char *id);

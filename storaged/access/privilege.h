@@ -34,6 +34,7 @@ typedef uint64_t Privileges;
 #define PRIV_VM_CONFIG_DISK PRIV(31)
 #define PRIV_VM_MIGRATE PRIV(42)
 #define PRIV_VM_SNAPSHOT PRIV(45)
+#define PRIV_VM_SNAPSHOT_ROLLBACK PRIV(46)
 #define N_PRIVILEGES 47
 #define PRIV_ALL (PRIV(N_PRIVILEGES) - 1)
 

@@ -25,9 +25,17 @@ static int require(const Request *r, Privileges any, const char *id, struct stor
         return access_require(r->core, r->user, any, "/vms", access_name_guest(id), err);
 }
 
+/* A number is always an id. Any other word may be the name or UUID of a guest with another id. */
+static bool is_id(const char *word)
+{
+        return !word[strspn(word, "0123456789")];
+}
+
 int guest_permit(const Request *r, Privileges any, struct storaged_error *err)
 {
-        return require(r, any, request_get(r, "guest"), err);
+        const char *word = request_get(r, "guest");
+
+        return is_id(word) ? require(r, any, word, err) : 0;
 }
 
 static int read_guests(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -45,15 +53,21 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
         AUTO(search_freep) Search *s = userdata;
         const char *name = request_get(s->request, "guest");
         const Guest *g = inventory_find_named(&s->guests, name);
-        int n = g ? require(s->request, s->any, g->id, &why)
-                  : error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
-                              s->is_local ? "this node has no" : "no online node has a", name);
 
         (void) reply;
-        if (err || n < 0)
-                request_on_reply(s->request, NULL, err ?: &why);
-        else /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
+        if (!err && g && require(s->request, s->any, g->id, &why) >= 0) {
+                /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
                 s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
+                return;
+        }
+        if (err)
+                why = *err;
+        else if (!g)
+                (void) error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
+                                 s->is_local ? "this node has no" : "no online node has a", name);
+        /* Without the privilege on that name, the refusal must not tell whether such a guest exists. */
+        (void) require(s->request, s->any, name, &why);
+        request_on_reply(s->request, NULL, &why);
 }
 
 void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn handler)
@@ -61,7 +75,7 @@ void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn hand
         const char *name = request_get(r, "guest");
         Search *s;
 
-        if (str_eq(r->user, ROOT_USER) || access_name_guest(name)) { /* guest_permit() has decided */
+        if (str_eq(r->user, ROOT_USER) || is_id(name)) { /* guest_permit() has decided */
                 handler(r, name);
                 return;
         }

@@ -10,6 +10,7 @@
 #include "access/names.h"
 #include "api/visible.h"
 #include "core/config/config.h"
+#include "core/failover/resident.h"
 #include "core/job/upid.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
@@ -41,6 +42,18 @@ static bool is_hidden_storage(const Request *r, const char *id)
 static bool is_hidden_guest(const Request *r, const char *id)
 {
         return access_is_denied(r->core, r->user, "/vms", access_name_guest(id));
+}
+
+bool hidden_is_resource(const Request *r, const char *name)
+{
+        char sid[STORAGE_ID_MAX + sizeof("vm:")];
+        const Resident *resident;
+
+        if (!name)
+                return false;
+        (void) snprintf(sid, sizeof(sid), "vm:%s", name);
+        resident = resident_find(r->core, sid);
+        return is_hidden_guest(r, name) || (resident && is_hidden_guest(r, resident->guest.name));
 }
 
 static bool sees_all_volumes(const Request *r, const char *storage)
@@ -112,6 +125,20 @@ static bool names_hidden_guest(const Request *r, const Words *w)
                           "stopped");
 }
 
+/* `text` follows "vm:", which may also begin the id of a volume. */
+static bool names_hidden_resource(const Request *r, const char *text)
+{
+        char name[STORAGE_ID_MAX];
+        size_t n = strspn(text, WORD);
+
+        if (config_find(r->core->config, "vm") && (text[n] == '/' || str_skip(text, "vm-") || str_skip(text, "base-")))
+                return false;
+        while (n > 0 && text[n - 1] == '.')
+                n--;
+        (void) snprintf(name, sizeof(name), "%.*s", (int) n, text);
+        return hidden_is_resource(r, name);
+}
+
 static bool is_shown_storage(const Request *r, const char *id)
 {
         return id && config_find(r->core->config, id) && !is_hidden_storage(r, id);
@@ -160,6 +187,8 @@ static bool names_hidden(View v, const char *text)
                 if (p <= shown_end)
                         continue;
                 if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
+                        return true;
+                if (n_volname > 0 && str_eq(w.now, "vm") && names_hidden_resource(v.request, volname))
                         return true;
                 if (v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len && is_hidden_guest(v.request, w.now))
                         return true;
@@ -211,6 +240,10 @@ static bool prune_members(View v, json_object *o, bool is_kept)
         json_object_object_foreach (o, key, value) {
                 bool is_text = json_object_is_type(value, json_type_string);
 
+                if (str_skip(key, "vm:") && names_hidden(v, key)) {
+                        json_object_object_del(o, key);
+                        continue;
+                }
                 if (IS_ONE_OF(key, "notes", "comment", "upid") || str_ends_with(key, "_msg") ||
                     (is_kept && IS_ONE_OF(key, "volid", "volume", "vmid", "id", "object")) || !prune(v, key, value))
                         continue;
@@ -256,6 +289,8 @@ static bool prune_object(View v, json_object *o)
         }
         if (json_get(o, "pstart") && upid_parse(json_get_string(o, "upid") ?: "", &upid) >= 0) {
                 is_kept = id_belongs_to(upid.user, v.request->user);
+                if (!is_kept && str_skip(upid.type, "qm") && is_hidden_guest(v.request, json_get_string(o, "id")))
+                        return true;
                 /* After a restart, a task no longer knows its storage. */
                 if (!is_kept && !json_get(o, "object") && has_hidden_storage(v.request))
                         return true;

@@ -19,3 +19,5 @@ int hidden_filter(const Request *r, Slice json, StrBuf *to);
 bool hidden_prune(const Request *r, json_object *o);
 /* Whether a sentence or a name mentions something hidden. */
 bool hidden_is_in_text(const Request *r, const char *text);
+/* Whether NoAccess is on the HA resource vm:`name`, or on its libvirt domain. `name` may be NULL. */
+bool hidden_is_resource(const Request *r, const char *name);

@@ -163,10 +163,10 @@ static const ParamSpec receive_params[] = {
 
 const Route guest_migrate_routes[] = {
         { "GET", "/nodes/{node}/qemu/{guest}/migrate", precondition_params,
-          .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
+          .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate"),
           .description = "The nodes that a guest's disks and devices allow it to migrate to.", .handler = handle_one },
         { "POST", "/nodes/{node}/qemu/{guest}/migrate", one_params,
-          .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate; for a guest with a name, on /vms"),
+          .permission = PERMIT_IF(permit_one, "/vms/{guest}: VM.Migrate"),
           .description = "Migrates a libvirt guest to another node.", .handler = handle_one },
         { "POST", "/nodes/{node}/migrateall", all_params,
           .permission = PERMIT_IF(permit_all, "/vms: VM.Migrate, or on each guest in vms"),

@@ -2,6 +2,7 @@
 /* /cluster/ha: high availability, with the routes of Proxmox VE 8 and 9. */
 #include <errno.h>
 
+#include "api/hidden.h"
 #include "api/request.h"
 #include "base/macro.h"
 #include "core/failover/admin.h"
@@ -12,10 +13,24 @@
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
 
+/* The privilege on / does not reach a guest with NoAccess. */
+static int check_resources(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (strlist_split(&ids, request_get(r, "sid") ?: request_get(r, "resources") ?: "", ",; ") < 0 ||
+            (request_get(r, "domain") && strlist_adds(&ids, request_get(r, "domain")) < 0))
+                return error_oom(err);
+        VEC_EACH (id, &ids)
+                if (!str_skip(*id, "unit:") && hidden_is_resource(r, str_skip(*id, "vm:") ?: *id))
+                        return error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT);
+        return 0;
+}
+
 static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int n = ha_check_host(r->core, &err);
+        int n = check_resources(r, &err) ?: ha_check_host(r->core, &err);
 
         if (n >= 0 && !str_eq(r->route->method, "GET"))
                 n = node_check_quorum(r->core, NULL, &err);

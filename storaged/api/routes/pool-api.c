@@ -196,11 +196,10 @@ static int check_new_storage(const UsersChange *c, const char *id, struct storag
 static int release_guest(const UsersChange *c, const char *id, struct storaged_error *err)
 {
         const Request *r = c->request;
-        uint32_t vmid;
 
-        if (parse_vmid(id, strlen(id), &vmid) < 0)
-                return error_set_param(err, -EINVAL, "vms", "invalid guest id '%s': use a number from 100 to 999999999",
-                                       id);
+        if (!guest_id_is_valid(id))
+                return error_set_param(err, -EINVAL, "vms",
+                                       "invalid guest id '%s': use letters, digits, '.', '_' and '-'", id);
         for (size_t i = 0; i < c->users->pools.n; i++) {
                 Pool *other = c->users->pools.items[i];
 

@@ -57,6 +57,8 @@ void volume_handle_snapshot(Request *r)
 
 static Privileges get_privilege(const Request *r)
 {
+        if (r->route->op == SNAPSHOT_ROLLBACK)
+                return PRIV_VM_SNAPSHOT | PRIV_VM_SNAPSHOT_ROLLBACK;
         return r->route->op == SNAPSHOT_LIST ? PRIV_VM_AUDIT : PRIV_VM_SNAPSHOT;
 }
 
@@ -78,7 +80,7 @@ static int permit(const Request *r, struct storaged_error *err)
         return guest_permit(r, get_privilege(r), err);
 }
 
-#define MAY(privilege) PERMIT_IF(permit, "/vms/{guest}: " privilege "; for a guest with a name, on /vms")
+#define MAY(privilege) PERMIT_IF(permit, "/vms/{guest}: " privilege)
 
 static const ParamSpec add_params[] = {
         { .name = "snapname",
@@ -102,7 +104,7 @@ const Route snapshot_routes[] = {
           .permission = MAY("VM.Snapshot"), .description = "Removes a snapshot from all disks of a guest.",
           .handler = handle },
         { "POST", "/nodes/{node}/qemu/{guest}/snapshot/{snapname}/rollback", .op = SNAPSHOT_ROLLBACK,
-          .permission = MAY("VM.Snapshot"), .description = "Rolls all disks of a stopped guest back to a snapshot.",
-          .handler = handle },
+          .permission = MAY("VM.Snapshot or VM.Snapshot.Rollback"),
+          .description = "Rolls all disks of a stopped guest back to a snapshot.", .handler = handle },
         { 0 },
 };

@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Every way to put content on a storage, or to change a guest's disks, takes the same privileges."""
 import os
+import re
+import subprocess
 import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from accounts import AccessTest, append
-from harness import main
-from qemuguest import write_conf
+from harness import main, wait_until
+from qemuguest import QEMU, write_conf
 
 ISO, SNIPPET = "own:iso/a.iso", "own:snippets/hook.sh"
 BACKUP = "own:backup/vzdump-qemu-100-2026_01_01-10_00_00.vma"
@@ -73,6 +75,47 @@ class Content(AccessTest):
         self.assertEqual([row["name"] for row in bob.get(books + "/snapshot")], ["old"])
         self.assertEqual(ann.get("/cluster/qemu/wiki"), {"node": "n1"})
         ann.done(ann.post("/nodes/n1/qemu/wiki/snapshot/old/rollback"))
+
+    def test_rights_on_one_guest_suffice_by_its_name(self):
+        for vmid, name in (100, "books"), (101, "wiki"):
+            write_conf(self.d, vmid, f"name: {name}\nscsi0: {self.d.alloc('own', vmid, format='qcow2')}\n")
+        self.d.pvesm("guest", "snapshot", "add", "100", "old")
+        self.d.pvesm("role", "add", "Undo", "--privs", "VM.Snapshot.Rollback")
+        ann = self.account("ann", "/vms/100 Undo")
+        ann.done(ann.post("/nodes/n1/qemu/books/snapshot/old/rollback"))
+        self.refused(ann.request("DELETE", "/nodes/n1/qemu/books/snapshot/old"), 403)
+        for name in "wiki", "none":
+            self.denied(ann, "GET", f"/cluster/qemu/{name}", {}, f"(/vms/{name}, VM.Audit)")
+        bob = self.account("bob", "/ PVEAuditor", "/vms/100 NoAccess")
+        self.assertEqual([task for task in bob.get("/cluster/tasks") if task["type"].startswith("qm")], [])
+
+    def test_a_named_guest_has_acls_and_a_pool(self):
+        for name in "web", "db", "mail":
+            qemu = subprocess.Popen([QEMU, "-name", name, "-M", "none", "-display", "none", "-qmp", f"unix:{self.root}/{name},server=on,wait=off"])
+            self.addCleanup(qemu.wait)
+            self.addCleanup(qemu.kill)
+            wait_until(Path(self.root, name).exists, "QEMU listens")
+        self.d.pvesm("pool", "add", "shop")
+        self.d.pvesm("pool", "set", "shop", "--vms", "db")
+        ann, bob = self.account("ann", "/pool/shop PVEAuditor"), self.account("bob", "/vms PVEAuditor", "/vms/mail NoAccess")
+        self.d.pvesm("acl", "add", "/vms/web", "--users", "ann@pve", "--roles", "PVEAuditor")
+        for client in ann, bob:
+            self.assertCountEqual([guest["id"] for guest in client.get("/nodes/n1/guests")], ["web", "db"])
+            self.assertEqual(client.get("/cluster/qemu/db"), {"node": "n1"})
+            self.refused(client.request("GET", "/cluster/qemu/mail"), 403)
+
+    def test_no_access_covers_the_ha_resource(self):
+        Path(self.root, "etc/pve/ha").mkdir()
+        append(self.d, "ha/resources.cfg", "vm: 100\n\tdomain books\n\tstate ignored\n\nvm: wiki\n\tstate ignored\n")
+        self.d.stop()  # a plain directory reports no change in its subdirectories
+        self.start_daemon()
+        for user, path in ("ann", "/vms/100"), ("bob", "/vms/books"):
+            client = self.account(user, "/ Administrator", path + " NoAccess")
+            wait_until(lambda client=client: [row["sid"] for row in client.get("/cluster/ha/resources")] == ["vm:wiki"], "it is hidden")
+            for url in "current", "manager_status":
+                self.assertEqual(set(re.findall(r"vm:\w+", str(client.get("/cluster/ha/status/" + url)))), {"vm:wiki"})
+            for sid in "100", "vm:100":
+                self.refused(client.request("PUT", "/cluster/ha/resources/" + sid, {"state": "stopped"}), 403)
 
     def test_a_guest_follows_only_with_a_privilege_on_it(self):
         disk, guests = self.d.alloc("own"), Path(self.root, "etc/pve/nodes/n1/qemu-server")

@@ -33,4 +33,4 @@ export function useGuests() {
 }
 
 /** Where its privileges are given. */
-export const aclPathOf = ({ vmid }: Guest) => (vmid ? `/vms/${vmid}` : '/vms');
+export const aclPathOf = ({ id }: Guest) => (/^[\w.-]+$/.test(id) ? `/vms/${id}` : '/vms');
