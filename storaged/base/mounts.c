@@ -19,7 +19,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/fs.h"
-#include "base/str.h"
+#include "base/vec.h"
 
 #define TABLE_MAX (16u << 20)
 
@@ -47,44 +47,115 @@ static bool is_above(const char *point, const char *path)
         return strcmp(point, "/") == 0 || (strncmp(point, path, n) == 0 && (path[n] == '/' || path[n] == '\0'));
 }
 
-/* The fields after " - ": type, source, options. */
-static void take_mount(char *fields, Mount *ret)
-{
-        char *save = NULL, *type = strtok_r(fields, " ", &save), *source = strtok_r(NULL, " ", &save);
+/* A line of the table. The texts point into Table.text. */
+typedef struct Entry {
+        const char *device, *root, *point, *type, *source;
+} Entry;
 
-        if (source)
-                unescape(source);
-        (void) snprintf(ret->type, sizeof(ret->type), "%.63s", type ? type : "");
-        (void) snprintf(ret->source, sizeof(ret->source), "%.191s", source ? source : "");
+typedef struct Table {
+        char *text;
+        VEC(Entry) entries;
+} Table;
+
+static void table_deinit(Table *t)
+{
+        free(t->text);
+        VEC_DEINIT(&t->entries);
+}
+
+static void split(char *text, char **fields, size_t n)
+{
+        char *save = NULL;
+
+        for (size_t i = 0; i < n && (fields[i] = strtok_r(i == 0 ? text : NULL, " ", &save)); i++)
+                unescape(fields[i]);
+}
+
+static int table_parse(const char *text, Table *t)
+{
+        char *save = NULL;
+
+        t->text = strdup(text);
+        if (!t->text)
+                return -ENOMEM;
+        for (char *line = strtok_r(t->text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+                char *dash = strstr(line, " - "), *left[5] = { 0 }, *right[2] = { 0 };
+
+                if (!dash)
+                        continue;
+                *dash = '\0';
+                split(line, left, 5);
+                split(dash + strlen(" - "), right, 2);
+                if (left[4] &&
+                    VEC_PUSH(&t->entries, ((Entry) { left[2], left[3], left[4], right[0] ?: "", right[1] ?: "" })) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static const Entry *table_find(const Table *t, const char *path)
+{
+        const Entry *found = NULL;
+
+        VEC_EACH (e, &t->entries)
+                if (is_above(e->point, path) && (!found || strlen(e->point) >= strlen(found->point)))
+                        found = e;
+        return found;
 }
 
 int mounts_text_find(const char *table, const char *path, Mount *ret)
 {
-        AUTO(freep) char *copy = strdup(table);
-        char *save = NULL;
-        size_t longest = 0;
-        int r = 0;
+        AUTO(table_deinit) Table t = { 0 };
+        int r = table_parse(table, &t);
+        const Entry *e = table_find(&t, path);
 
-        if (!copy)
-                return -ENOMEM;
-        for (char *line = strtok_r(copy, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
-                char *type = strstr(line, " - "), *fields = NULL, *point = NULL;
+        if (r < 0 || !e)
+                return r;
+        (void) snprintf(ret->type, sizeof(ret->type), "%.63s", e->type);
+        (void) snprintf(ret->source, sizeof(ret->source), "%.191s", e->source);
+        return 1;
+}
 
-                if (!type)
+static int length_without_slash(const char *dir)
+{
+        return (int) strlen(dir) - str_ends_with(dir, "/");
+}
+
+/* What is mounted, followed by `below`. NFS shows the directory in its source, and may have a device for each mount. */
+static int name_origin(const Entry *e, const char *below, char **ret)
+{
+        return str_printf(ret, "%s %.*s%.*s%s", strstr(e->source, ":/") ? "" : e->device,
+                          length_without_slash(e->source), e->source, length_without_slash(e->root), e->root, below);
+}
+
+int mounts_text_list_aliases(const char *table, const char *path, StrList *ret)
+{
+        AUTO(table_deinit) Table t = { 0 };
+        AUTO(freep) char *file = NULL;
+        int r = table_parse(table, &t);
+        const Entry *own = table_find(&t, path);
+
+        if (r < 0 || !own)
+                return r;
+        r = name_origin(own, path + length_without_slash(own->point), &file);
+        VEC_EACH (e, &t.entries) {
+                AUTO(freep) char *top = NULL, *alias = NULL;
+
+                if (r < 0 || e == own || (r = name_origin(e, "", &top)) < 0 || !is_above(top, file))
                         continue;
-                *type = '\0';
-                for (int i = 0; i < 5; i++)
-                        point = strtok_r(i == 0 ? line : NULL, " ", &fields);
-                if (!point)
-                        continue;
-                unescape(point);
-                if (!is_above(point, path) || strlen(point) < longest)
-                        continue;
-                longest = strlen(point);
-                take_mount(type + strlen(" - "), ret);
-                r = 1;
+                r = str_printf(&alias, "%.*s%s", length_without_slash(e->point), e->point, file + strlen(top));
+                if (r >= 0 && table_find(&t, alias) == e) /* else another mount covers it */
+                        r = strlist_adds(ret, alias);
         }
         return r;
+}
+
+int mounts_list_aliases(const char *path, StrList *ret)
+{
+        AUTO(freep) char *table = NULL;
+        int r = fs_read_file("/proc/self/mountinfo", TABLE_MAX, &table, NULL);
+
+        return r < 0 ? r : mounts_text_list_aliases(table, path, ret);
 }
 
 static bool is_fuse(const Mount *m)

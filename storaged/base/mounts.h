@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What is mounted where, according to the kernel's table: no mount is touched, so nothing can hang. */
+#include "base/str.h"
 
 typedef struct Mount {
         char type[64], source[192]; /* truncated if longer */
@@ -16,3 +17,7 @@ int mounts_text_find(const char *table, const char *path, Mount *ret);
 int mounts_is_fuse(const char *path);
 /* The same, from a table's text and a path without symbolic links. */
 int mounts_text_is_fuse(const char *table, const char *path);
+/* Appends the paths that other mounts give the same file. `path` has no symbolic links. */
+int mounts_list_aliases(const char *path, StrList *ret);
+/* The same, from a table's text. */
+int mounts_text_list_aliases(const char *table, const char *path, StrList *ret);

@@ -103,6 +103,7 @@ struct Core {
         struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
         struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
         sd_event_source *definitions_watch;  /* core/guest/definitions.c */
+        struct Follower *follower;           /* core/guest/follow.h; NULL without libvirt */
         uint64_t resume_looked_usec;         /* core/guest/resume.h */
         struct Pauses *pauses;               /* core/guest/pauses.h; NULL until the first look */
         struct ThinWatch *thin;              /* core/thin/watch.h; NULL until a thin disk may be active */

@@ -45,6 +45,7 @@
 #include "core/drain/drain.h"
 #include "core/guest/guard.h"
 #include "core/guest/definitions.h"
+#include "core/guest/follow.h"
 #include "core/guest/pauses.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
@@ -128,6 +129,7 @@ static const Duty *const duties[] = {
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
         &definitions_duty,      /* core/guest/definitions.c */
+        &follow_duty,           /* core/guest/follow.c */
         &thin_duty,             /* core/thin/watch.c */
         &ha_agent_duty,         /* core/failover/agent.c */
         &ha_can_fence_duty,     /* core/failover/can-fence.c */
@@ -701,6 +703,7 @@ Core *daemon_free(Core *c)
         (void) task_store_free(c->tasks);
         ha_agent_end(c);
         c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
+        follow_end(c);
         thin_end_watch(c);
         guest_agents_end(c);
         inventory_end(c);

@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/fs.h"
+#include "base/mounts.h"
 #include "guest/lookup.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
@@ -238,6 +239,18 @@ const char *place_skip_detour(const char *path)
         return path;
 }
 
+/* The file may be on a storage by the path that another mount gives it. */
+static int collect_by_mounts(json_object *places, const char *real, json_object *volids)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        int r = mounts_list_aliases(real, &paths);
+
+        VEC_EACH (path, &paths)
+                if (r >= 0)
+                        r = collect(places, *path, *path, false, volids) ?: collect(places, *path, *path, true, volids);
+        return r;
+}
+
 int place_find(json_object *places, const char *name, json_object *volids)
 {
         AUTO(strlist_deinit) StrList real = STRLIST_INIT;
@@ -252,6 +265,8 @@ int place_find(json_object *places, const char *name, json_object *volids)
                 r = resolve(places, path, &real);
         for (size_t i = 0; r >= 0 && i < real.n; i++)
                 r = collect(places, name, real.items[i], true, volids);
+        if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
+                r = collect_by_mounts(places, real.items[0], volids);
         return r < 0 ? r : 0;
 }
 

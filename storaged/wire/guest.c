@@ -216,12 +216,17 @@ bool need_is_on_snapshot_of(const Need *n, const char *volid)
         return n->volid && is_snapshot_of(n->volid, volid);
 }
 
+/* People give their own overlays names such as snap-1.qcow2. */
+static bool is_snapshot_file(const char *volid)
+{
+        const char *name = volid_get_file_name(volid), *rest = str_skip(name, "snap-") ?: "";
+
+        return (strstr(rest, "-vm-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
+}
+
 bool need_is_snapshot_as_drive(const Need *n)
 {
-        const char *name = volid_get_file_name(n->volid ?: ""), *rest = str_skip(name, "snap-") ?: "";
-
-        /* People give their own overlays names such as snap-1.qcow2. */
-        return n->is_drive && (strstr(rest, "-vm-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
+        return n->is_drive && n->volid && is_snapshot_file(n->volid);
 }
 
 bool need_is_current(const Need *n)
@@ -260,6 +265,86 @@ bool need_is_exclusive(const Need *n)
         bool is_disk = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_TPM;
 
         return (is_disk || n->role == NEED_DATA_FILE) && !n->is_readonly && !n->is_shareable;
+}
+
+char *volid_without_snapshot(const char *volid)
+{
+        const char *name = volid_get_file_name(volid), *start = name, *end = strrchr(name, '.');
+        char *volume = NULL;
+
+        if (!is_snapshot_file(volid))
+                return strdup(volid);
+        if (str_skip(name, "snap_vm-")) {
+                start += strlen("snap_");
+                end = start + strcspn(start, "_.");
+        }
+        for (const char *p = str_skip(name, "snap-"); p && (p = strstr(p, "-vm-"));)
+                start = ++p;
+        (void) str_printf(&volume, "%.*s%.*s.qcow2", (int) (name - volid), volid, (int) (end - start), start);
+        return volume;
+}
+
+bool need_may_be_overlay(const Need *n)
+{
+        const char *suffix = n->volid && strchr(n->volid, '/') ? strrchr(volid_get_file_name(n->volid), '.') : NULL;
+
+        return need_is_unshared(n) && (!n->volid || (suffix && !format_from_string(suffix + 1)));
+}
+
+bool file_has_same_stem(const char *a, const char *b)
+{
+        const char *dot = a && b ? strchr(volid_get_file_name(a), '.') : NULL;
+
+        return dot && strncmp(a, b, (size_t) (dot + 1 - a)) == 0;
+}
+
+/* Of a running guest only what it has open counts; else what it would open. */
+static bool is_effective(const Guest *g, const Need *n)
+{
+        return need_is_current(n) && (n->is_attached || !g->is_running);
+}
+
+bool need_is_below_overlay(const Guest *g, const Need *n)
+{
+        GUEST_EACH_NEED (top, g)
+                if (top != n && (top->is_drive || top->is_written) && is_effective(g, top) &&
+                    need_may_be_overlay(top) &&
+                    (file_has_same_stem(top->path, n->path) || file_has_same_stem(top->volid, n->volid)))
+                        return true;
+        return false;
+}
+
+const Need *guest_find_slot(const Guest *g, const Need *n)
+{
+        GUEST_EACH_NEED (drive, g)
+                if (drive->is_drive && is_effective(g, drive) && str_eq(drive->slot, n->slot))
+                        return drive;
+        return NULL;
+}
+
+/* A data file follows the layer that it belongs to. */
+static bool is_in_top_layer(const Guest *g, const Need *n)
+{
+        for (const Need *above = g->needs.items; n->role == NEED_DATA_FILE && above < n; above++)
+                if (above->role == NEED_BACKING && str_eq(above->slot, n->slot))
+                        return false;
+        return n->is_drive || n->role == NEED_DATA_FILE;
+}
+
+enum need_lease need_get_lease(const Guest *g, const Need *n)
+{
+        const Need *drive = n->is_drive ? n : guest_find_slot(g, n) ?: n;
+
+        if (!n->volid || !is_effective(g, n) || drive->is_cdrom || drive->is_shareable)
+                return NEED_LEASE_NONE;
+        if (is_in_top_layer(g, n))
+                return drive->is_readonly ? NEED_LEASE_READ : NEED_LEASE_TAKE;
+        if (drive->is_readonly || str_skip(volid_get_file_name(n->volid), "base-"))
+                return NEED_LEASE_NONE;
+        if (n->role == NEED_BACKING && need_is_below_overlay(g, n))
+                return NEED_LEASE_TAKE;
+        /* An image may be built on the snapshot of another guest's volume. */
+        return is_snapshot_file(n->volid) ? NEED_LEASE_NONE : NEED_LEASE_KEEP;
 }
 
 const Need *guest_find_need(const Guest *g, const char *volid)

@@ -141,6 +141,26 @@ bool need_is_own(const Need *n);
 bool need_is_unshared(const Need *n);
 /* Whether it is a disk that only this guest may use, so that it needs a lease. */
 bool need_is_exclusive(const Need *n);
+
+/* What a need means for the lease of its volume. A later one includes the earlier ones. */
+enum need_lease {
+        NEED_LEASE_NONE,
+        NEED_LEASE_KEEP, /* other guests may share it. But a lease that it has moves and ends with the guest */
+        NEED_LEASE_READ, /* it is activated read-only */
+        NEED_LEASE_TAKE,
+};
+
+enum need_lease need_get_lease(const Guest *g, const Need *n);
+/* Whether it is writable and no volume, as the overlay of an external snapshot is. */
+bool need_may_be_overlay(const Need *n);
+/* Whether libvirt would give an overlay of the one file the other's name. For paths or ids, which may be NULL. */
+bool file_has_same_stem(const char *a, const char *b);
+/* Whether the guest writes to an overlay that is named after it. Its lease then stands for that overlay. */
+bool need_is_below_overlay(const Guest *g, const Need *n);
+/* The volume that a snapshot's file belongs to; any other id as it is. The caller frees it; NULL: out of memory. */
+char *volid_without_snapshot(const char *volid);
+/* The drive that it is, or is a layer of. Borrowed, or NULL. */
+const Need *guest_find_slot(const Guest *g, const Need *n);
 /*
  * The guest's most pressing need of the volume: one in use, else a current one, else any, else one of its snapshot
  * files. Borrowed, or NULL.

@@ -4,6 +4,7 @@
 #include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/visible.h"
+#include "core/guest/follow.h"
 #include "core/guest/guest.h"
 #include "core/guest/migration.h"
 #include "core/guest/places.h"
@@ -61,6 +62,20 @@ static void list_guests(Request *r)
 static void locate(Request *r)
 {
         guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
+}
+
+static void list_volumes(Request *r)
+{
+        const char *text = request_get(r, "disks");
+        AUTO_JSON *guest = json_object_new_object(), *disks = NULL;
+
+        if (json_parse(text, strlen(text), &disks) < 0 || !json_object_is_type(disks, json_type_array))
+                request_fail_status(r, 400, "disks", "expected a JSON array");
+        else if (json_add(guest, "needs", TAKE(disks)) < 0 ||
+                 json_add_string(guest, "uuid", request_get(r, "uuid")) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                follow_list_volumes(r->core, guest, request_on_reply, r);
 }
 
 static int permit_check(const Request *r, struct storaged_error *err)
@@ -151,6 +166,16 @@ static const ParamSpec locate_params[] = {
         { 0 },
 };
 
+static const ParamSpec volumes_params[] = {
+        { .name = "disks",
+          .flags = PARAM_REQUIRED,
+          .max_length = 512u << 10,
+          .description =
+                  "Its disks and their layers, as JSON like the `needs` of a guest; `path` is QEMU's file name." },
+        { .name = "uuid", .flags = PARAM_EMPTY, .max_length = 36, .description = "Its UUID." },
+        { 0 },
+};
+
 static const ParamSpec check_params[] = {
         { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
         { .name = "target",
@@ -184,6 +209,9 @@ const Route guest_routes[] = {
           .handler = list_guests },
         { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
+        { "POST", "/nodes/{node}/guests/volumes", volumes_params, .permission = PERMIT_ROOT,
+          .description = "The volumes to activate and deactivate with a guest. It changes nothing.",
+          .handler = list_volumes },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
           .handler = resume },

@@ -4,6 +4,7 @@
 #include "api/route.h"
 #include "core/failover/adopt.h"
 #include "core/failover/agent.h"
+#include "core/guest/follow.h"
 
 static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
@@ -13,6 +14,8 @@ static void gate(Request *r)
 {
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
 
+        if (domain) /* libvirt may have started after storaged, so that nothing watches it yet */
+                duty_want(r->core, &follow_duty, 0);
         if (!domain == !unit)
                 request_fail_status(r, 400, "domain", "give either domain or unit");
         else

@@ -128,9 +128,10 @@ static void check_held(Round *round, const Guest *g, const Need *n)
         const Core *c = round->d->core;
         const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
 
-        if (!s || !s->is_shared || !need_is_exclusive(n) || !need_is_in_use(g, n) ||
-            round->n_unheld >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
-            lease_holds(&v->lease, c->node) || v->is_shared_disk)
+        if (!s || !s->is_shared || !(need_is_exclusive(n) || need_get_lease(g, n) == NEED_LEASE_TAKE) ||
+            need_may_be_overlay(n) || !need_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX ||
+            job_read_records(round->d->job, n->volid, &v, &err) < 0 || lease_holds(&v->lease, c->node) ||
+            v->is_shared_disk)
                 return;
         round->n_unheld++;
         if (lease_is_held(&v->lease))

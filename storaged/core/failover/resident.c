@@ -163,7 +163,7 @@ static bool writes_to_guest(Job *j, const Resident *r)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
 
         if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
-            r->guest.runner->list_volumes(j, &r->guest, &written, &ignored) < 0)
+            r->guest.runner->list_volumes(j, &r->guest, &written, NULL, &ignored) < 0)
                 return false;
         for (size_t i = 0; i < written.n; i++)
                 if (strlist_has(&shared, written.items[i]))
@@ -299,14 +299,17 @@ static bool is_image_locked(const struct storaged_error *why)
 
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
 {
-        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, active = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
         const HaRunner *runner = r->guest.runner;
 
-        if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, why) < 0)
+        if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return HA_OUTCOME_FAILED;
         if (job_ha_disks_take(j, &volumes, &active, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
             job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
+        /* It starts without these, but needs them to merge an overlay. */
+        if (job_ha_disks_take(j, &kept, &active, why) < 0)
+                job_log(j, "warning: %s", why->text);
         if (runner->start(j, &r->guest, &active, why) < 0)
                 return is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
@@ -476,7 +479,7 @@ static int check_leases(Job *j, Resident *r, struct storaged_error *err)
         int n = 0;
 
         if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !resident_is_domain(r)))
-                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, err)
+                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err)
                             ?: job_ha_disks_locate(j, &volumes, &place, err);
         r->is_held_here = place == HA_DISKS_HERE;
         r->is_held_elsewhere = place == HA_DISKS_ELSEWHERE;

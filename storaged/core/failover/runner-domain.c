@@ -6,25 +6,16 @@
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
 #include "core/guest/portable.h"
-
-static FsSeen look(const Core *c, const char *top, const char *name)
-{
-        AUTO(freep) char *path = NULL;
-        FsSeen seen = { 0 };
-
-        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
-                (void) fs_look(path, &seen);
-        return seen;
-}
+#include "core/guest/volumes.h"
 
 FsSeen ha_domain_look(const Core *c, const char *name)
 {
-        return look(c, "etc", name);
+        return domain_look(c, "etc", name);
 }
 
 FsSeen ha_domain_look_live(const Core *c, const char *name)
 {
-        return look(c, "run", name);
+        return domain_look(c, "run", name);
 }
 
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
@@ -63,8 +54,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         const Core *c = job_get_core(j);
         int r;
 
-        if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !inventory_has_file(c, "/etc/libvirt/hooks/qemu") &&
-            !inventory_has_file(c, "/etc/libvirt/hooks/qemu.d/storaged"))
+        if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !domain_has_hook(c))
                 return error_set(err, -EINVAL,
                                  "node '%s' would start %s unasked: install storaged's hook as "
                                  "/etc/libvirt/hooks/qemu.d/storaged",
@@ -79,15 +69,18 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
-static int list_volumes(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
+static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
 {
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         AUTO(portable_deinit) Portable p = { 0 };
-        int r = job_portable_read(j, g->name, &p, err);
+        int r = job_portable_read(j, g->name, &p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
 
-        GUEST_EACH_NEED (n, &p.guest)
-                if (r >= 0 && n->volid && need_is_current(n) && need_is_exclusive(n) && !n->is_cdrom &&
-                    !strlist_has(ret, n->volid) && strlist_adds(ret, n->volid) < 0)
+        VEC_EACH (v, &volumes) {
+                StrList *list = v->lease == NEED_LEASE_TAKE ? ret : v->lease == NEED_LEASE_KEEP ? ret_kept : NULL;
+
+                if (r >= 0 && list && strlist_adds(list, v->volid) < 0)
                         r = error_oom(err);
+        }
         return r;
 }
 

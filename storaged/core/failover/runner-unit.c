@@ -127,9 +127,9 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return 0;
 }
 
-static int list_volumes(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
+static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
 {
-        (void) j;
+        (void) j, (void) ret_kept;
         for (size_t i = 0; i < g->volumes.n; i++)
                 if (strlist_adds(ret, g->volumes.items[i]) < 0)
                         return error_oom(err);

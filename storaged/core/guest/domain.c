@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "core/guest/agent.h"
+#include "core/guest/inventory.h"
 #include "wire/json-struct.h"
 
 static const char *const ends[] = {
@@ -28,6 +29,22 @@ static const JsonField domain_fields[] = {
 void domain_deinit(Domain *d)
 {
         json_struct_deinit(domain_fields, d);
+}
+
+FsSeen domain_look(const Core *c, const char *top, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
+                (void) fs_look(path, &seen);
+        return seen;
+}
+
+bool domain_has_hook(const Core *c)
+{
+        return inventory_has_file(c, "/etc/libvirt/hooks/qemu") ||
+               inventory_has_file(c, "/etc/libvirt/hooks/qemu.d/storaged");
 }
 
 /* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */

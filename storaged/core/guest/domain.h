@@ -36,6 +36,10 @@ typedef struct Domain {
 } Domain;
 
 void domain_deinit(Domain *d);
+/* The state of its definition (`top` is "etc") or of its status file ("run"); all 0 if there is none. */
+FsSeen domain_look(const Core *c, const char *top, const char *name);
+/* Whether libvirt has a hook where ours belongs. */
+bool domain_has_hook(const Core *c);
 /* Its QEMU, or 0. It does not ask libvirt. */
 int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err);
 

@@ -147,7 +147,7 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
         if (intent == GUARD_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
-        if (intent == GUARD_RELEASE && (n->is_readonly || is_snippet(n)))
+        if (intent == GUARD_RELEASE && ((n->is_readonly && !need_is_below_overlay(g, n)) || is_snippet(n)))
                 return GUARD_PASS;
         if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= GUARD_FREE))
                 return refuse_in_use(g, n, volid, err);

@@ -194,6 +194,10 @@ static const char *check_disk(Job *j, Check *c, const Need *disk, struct storage
 {
         c->disk = disk;
         c->volid = disk->volid;
+        GUEST_EACH_NEED (n, c->guest) /* an overlay that lies beside its volume migrates with it */
+                if (need_may_be_overlay(disk) && file_has_same_stem(disk->volid, n->volid) &&
+                    need_get_lease(c->guest, n) == NEED_LEASE_TAKE)
+                        c->volid = n->volid;
         for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
                 if (checks[i].run(j, c, why) < 0)
                         return checks[i].code;

@@ -169,6 +169,13 @@ int places_collect(const Core *c, const char *volid, Places *ret)
         return r;
 }
 
+json_object *places_make_args(const Core *c)
+{
+        AUTO(places_deinit) Places places = { 0 };
+
+        return places_collect(c, NULL, &places) < 0 ? NULL : places_to_args(&places);
+}
+
 int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -283,6 +290,16 @@ int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
+int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err)
+{
+        int r = 0;
+
+        GUEST_EACH_NEED (n, g)
+                if (r >= 0)
+                        r = job_guest_choose_volume(j, n, err);
+        return r;
+}
+
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -339,6 +356,23 @@ static int drop_watchers_without_lease(Job *j, Need *n)
         if (n->aliases.n == 1)
                 strlist_deinit(&n->aliases);
         return r;
+}
+
+int job_guest_locate_needs(Job *j, Guest *g, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (n, g) {
+                AUTO(need_deinit) Need found = { 0 };
+                int r = job_guest_locate(j, n->path, &found, err);
+
+                if (r < 0)
+                        return r;
+                if (drop_watchers_without_lease(j, &found) < 0 || str_set(&n->volid, found.volid) < 0)
+                        return error_oom(err);
+                strlist_deinit(&n->aliases);
+                n->aliases = found.aliases;
+                found.aliases = STRLIST_INIT;
+        }
+        return 0;
 }
 
 /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */

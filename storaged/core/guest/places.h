@@ -31,6 +31,8 @@ int places_collect_all(const Core *c, const struct Config *config, Places *ret);
 int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err);
 /* The arguments that tell them to an agent: {"places", "volume"?}. New reference; NULL: out of memory. */
 json_object *places_to_args(const Places *p);
+/* The same for all places of this node. */
+json_object *places_make_args(const Core *c);
 
 /* Only their `volid` and `aliases` matter. */
 typedef VEC(Need) Locations;
@@ -52,6 +54,10 @@ int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error 
  * that has a lease comes first, as no other can be activated.
  */
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
+/* The same for each need of the guest. */
+int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
+/* Sets the ids of each need, whose `path` is a file name of QEMU. */
+int job_guest_locate_needs(Job *j, Guest *g, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
 /* 1 if the volume is a symbolic link, else 0. */

@@ -9,6 +9,7 @@
 
 #include "core/guest/places.h"
 #include "core/guest/switch.h"
+#include "core/guest/volumes.h"
 #include "core/ha-store/store.h"
 #include "core/job/record.h"
 #include "wire/volname.h"
@@ -36,10 +37,7 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
                 return error_set(err, -ESRCH, "guest %s is no longer defined", name);
         if (guest_from_json(answer, &ret->guest) < 0)
                 return error_oom(err);
-        GUEST_EACH_NEED (n, &ret->guest)
-                if (r >= 0)
-                        r = job_guest_choose_volume(j, n, err);
-        return r;
+        return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
 }
 
 /* --- what ties it to its node */

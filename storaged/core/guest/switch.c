@@ -138,16 +138,9 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
 
 /* --- libvirt */
 
-static json_object *make_args(Job *j)
-{
-        AUTO(places_deinit) Places places = { 0 };
-
-        return places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places);
-}
-
 int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = make_args(j);
+        AUTO_JSON *args = places_make_args(job_get_core(j));
         int r = args ? job_agent_on_disk(j, "describe", g, slot, args, ret, err)
                      : error_set(err, -ENOMEM, "out of memory");
 
@@ -156,7 +149,7 @@ int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret
 
 static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
-        AUTO_JSON *args = make_args(j);
+        AUTO_JSON *args = places_make_args(job_get_core(j));
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         int r;
 

@@ -4,6 +4,7 @@
 #include "core/guest/domain.h"
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
+#include "core/guest/volumes.h"
 #include "core/migration/parts.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
@@ -63,24 +64,20 @@ static int check_firmware(const Guest *g, const char *xml, struct storaged_error
         return 0;
 }
 
-/* The volumes whose leases are the guest's: as libvirt's hook sees it, also those below external snapshots. */
 static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (need, g) {
-                AUTO(freep) VolumeRecords *v = NULL;
-                int r;
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        int r = job_guest_volumes(j, g, &volumes, err);
 
-                if (!need->volid || !need_is_current(need) || (g->is_running && !need->is_attached) ||
-                    !(need_is_unshared(need) || need->role == NEED_BACKING) || strlist_has(ret, need->volid))
-                        continue;
-                r = job_read_records(j, need->volid, &v, err);
-                if (r < 0)
-                        return r;
-                if (!v->is_local && !v->is_shared_disk && lease_holds(&v->lease, job_get_core(j)->node) &&
-                    strlist_adds(ret, need->volid) < 0)
+        VEC_EACH (v, &volumes) {
+                GuestVolumeState state = { 0 };
+
+                if (r >= 0 && v->lease != NEED_LEASE_READ)
+                        r = job_guest_volume_state(j, v->volid, &state, err);
+                if (state.is_held && state.is_contested && strlist_adds(ret, v->volid) < 0)
                         return error_oom(err);
         }
-        return 0;
+        return r;
 }
 
 static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m, struct storaged_error *err)

@@ -68,7 +68,7 @@ static bool can_unmap(virConnect *connection, const xmlNode *driver)
         unsigned long version = 0;
 
         return str_eq(xml_get(driver, "discard"), "unmap") ||
-               (virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
+               (connection && virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
 }
 
 static int describe_disk(virConnect *connection, const xmlNode *node, bool is_live, json_object *places,

@@ -268,6 +268,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "listen"))
                 return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
         lookup_forget();
+        if (str_eq(op, "read-status"))
+                return stored_read_status(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
         if (str_eq(op, "list-stored"))
                 return stored_list(json_get_string(call, "root") ?: "", json_get(json_get(call, "args"), "places"), ret,
                                    err);

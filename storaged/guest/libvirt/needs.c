@@ -186,8 +186,8 @@ int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *plac
         return r < 0 ? r : add_snapshots(&w, domain, err);
 }
 
-int needs_add_stored(xmlDoc *doc, const char *snapshot, json_object *places, json_object *needs)
+int needs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places, json_object *needs)
 {
-        return walk((Walk) { NULL, places, needs, "configured", snapshot, .role = "unknown", .key = "domain" },
+        return walk((Walk) { NULL, places, needs, flag, snapshot, .role = "unknown", .key = "domain" },
                     xmlDocGetRootElement(doc));
 }

@@ -9,4 +9,4 @@
 int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
               struct storaged_error *err);
 /* Appends what a definition, or that of the `snapshot`, refers to beside the guest's disks. It does not ask libvirt. */
-int needs_add_stored(xmlDoc *doc, const char *snapshot, json_object *places, json_object *needs);
+int needs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places, json_object *needs);

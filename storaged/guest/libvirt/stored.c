@@ -80,28 +80,67 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
 
 static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *needs)
 {
-        return needs_add_stored(doc, name, rd->places, needs);
+        return needs_add_stored(doc, "configured", name, rd->places, needs);
 }
 
-static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_object *guests)
+/* `flag`: "configured" or "attached". */
+static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char *flag, json_object *guest)
 {
-        json_object *guest = json_push_object(guests), *needs = json_ensure(guest, "needs", json_object_new_array);
+        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
 
         DISK_EACH (disk, doc)
                 if (resolve_pool(rd->root, xml_child(disk, "source")) < 0)
                         return -ENOMEM;
         if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
-            json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0 ||
-            json_add_bool01(guest, "persistent", true) < 0 ||
-            json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0 ||
-            domain_add_disks(NULL, doc, "configured", rd->places, needs) < 0 ||
-            needs_add_stored(doc, NULL, rd->places, needs) < 0)
+            json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
                 return -ENOMEM;
-        return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, needs);
+        return domain_add_disks(NULL, doc, flag, rd->places, needs)
+                       ?: needs_add_stored(doc, flag, NULL, rd->places, needs);
+}
+
+static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_object *guests)
+{
+        json_object *guest = json_push_object(guests);
+
+        if (describe(rd, doc, name, "configured", guest) < 0 || json_add_bool01(guest, "persistent", true) < 0 ||
+            json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0)
+                return -ENOMEM;
+        return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
 }
 
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
 {
         *ret = json_object_new_array();
         return *ret ? add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret) : -ENOMEM;
+}
+
+/* NULL while libvirt itself has paused or is migrating it. */
+static const char *read_state(const xmlNode *status)
+{
+        const char *state = xml_get(status, "state");
+
+        if (str_skip(xml_get(xml_child(status, "job"), "async") ?: "", "migration"))
+                return NULL;
+        return !str_eq(state, "paused") || str_eq(xml_get(status, "reason"), "user") ? state : NULL;
+}
+
+int stored_read_status(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *name = json_get_string(args, "name") ?: "";
+        AUTO(xmlFreeDocp) xmlDoc *status = NULL, *doc = xmlNewDoc(NULL);
+        AUTO(freep) char *path = NULL;
+        xmlNode *domain;
+
+        if (!doc || str_printf(&path, "%s/run/libvirt/qemu/%s.xml", root, name) < 0)
+                return -ENOMEM;
+        status = read_file(path);
+        domain = xmlDocCopyNode(xml_child(xmlDocGetRootElement(status), "domain"), doc, 1);
+        if (!domain)
+                return error_set(err, -ESRCH, "it is no longer running");
+        (void) xmlDocSetRootElement(doc, domain);
+        *ret = json_object_new_object();
+        if (json_add_bool01(*ret, "running", true) < 0 ||
+            json_add_string(*ret, "state", read_state(xmlDocGetRootElement(status))) < 0)
+                return -ENOMEM;
+        return describe(&(Reading) { root, json_get(args, "places"), err }, doc, name, "attached", *ret);
 }

@@ -6,3 +6,5 @@
 
 /* The guests (wire/guest.h) in libvirt's files below `root`. They count as stopped, and have a "problem". */
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err);
+/* The running guest with that "name", from its status file. It has no "state" while libvirt pauses or migrates it. */
+int stored_read_status(const char *root, json_object *args, json_object **ret, struct storaged_error *err);

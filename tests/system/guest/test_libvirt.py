@@ -3,6 +3,7 @@
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
 import os
+import shutil
 import socket
 import sys
 import threading
@@ -249,6 +250,34 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "start", "web")
         self.virsh(n1, "destroy", "web")
         self.assertIn("booted since its memory was saved", self.virsh(n1, "restore", memory, check=False).err)
+
+    def test_leases_follow_what_the_guest_has_open(self):
+        n1, first, path = self.n1, self.volid, self.n1.d.path(self.volid)
+        with open(self.domain, "w", encoding="utf-8") as f:
+            f.write(DOMAIN.format(disk=path).replace("</domain>", OF_NODE.format(root=n1.root) + "</domain>"))
+        self.virsh(n1, "create", self.domain, "--paused")
+        self.volid = n1.d.alloc("pool", 100, size="1M")
+        plug = "attach-disk", "web", n1.d.path(self.volid), "sda", "--targetbus", "usb"  # unplugging it needs no help from the guest
+
+        def expect(*holders):
+            wait_until(lambda: [node for node, _ in self.held()] == list(holders), f"held by {holders}", 60, 0.05)
+        self.virsh(n1, *plug)
+        expect("n1")
+        self.virsh(n1, "detach-disk", "web", "sda")
+        expect()
+
+        n1.d.stop()
+        self.virsh(n1, *plug)
+        self.virsh(n1, "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        shutil.rmtree(self.shared + "/priv/storaged/leases")
+        n1.start()
+        for self.volid in self.volid, first:
+            expect("n1")
+        self.assertIn("in use by guest web", n1.d.pvesm("deactivate", first, check=False).err)
+        wait_until(lambda: n1.d.request("GET", "/nodes/n2/workers").status == 200, "n1 can ask n2")
+        n1.d.pvesm("migrate", "check", "web", "--target", "n2")
+        self.virsh(n1, "destroy", "web")
+        expect()
 
     def test_a_guest_of_a_dead_node_keeps_its_disk(self):
         d, path = self.n1.d, self.n1.d.path(self.volid)

@@ -7,7 +7,7 @@ import os
 import pathlib
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import Daemon, DaemonTest, REPO, main, run, wait_until
+from harness import Daemon, DaemonTest, REPO, main, needs_root, run, wait_until
 
 XML = """<domain type='kvm' id='1'>
   <name>web</name>
@@ -267,6 +267,26 @@ class Hook(DaemonTest):
         self.nodes["n1"].pvesm("activate", ONE)  # the guest was started before its snapshot
         self.hook("n1", "release", "end", "-", xml=elsewhere)
         self.assertEqual(self.holders(ONE), [])
+
+    def test_each_layer_stands_for_its_volume(self):
+        d = self.nodes["n1"]
+        volid = d.alloc("sh", 101, format="qcow2")
+        top = d.path(volid)
+        snapshot, overlay = top.replace("/vm-", "/snap-my-vm-old-vm-"), top.replace(".qcow2", ".nightly")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", top, overlay)
+        os.symlink(top, self.tmp + "/link")
+        for files, volumes in (([self.tmp + "/link"], [volid]), ([snapshot], [volid]), ([top, snapshot], [volid]), ([overlay], [volid]),
+                               ([snapshot.replace(".qcow2", ".nightly"), snapshot], [volid]), ([d.path(ONE), top], [ONE]),
+                               ([self.tmp + "/clone.qcow2", snapshot], [])):
+            layers = "".join(f"<source file='{file}'/><backingStore>" for file in files) + "</backingStore>" * len(files)
+            self.assertEqual(self.volumes_of(f"<disk><driver type='qcow2'/>{layers}</disk>"), volumes, files)
+
+    @needs_root()
+    def test_a_disk_is_found_through_a_bind_mount(self):
+        os.mkdir(bound := self.tmp + "/bound")
+        run("mount", "--bind", self.top + "/images/100", bound)
+        self.addCleanup(run, "umount", bound)
+        self.assertEqual(self.volumes_of(f"<disk><source file='{bound}/vm-100-disk-0.raw'/></disk>"), [ONE])
 
     def test_layers_that_a_snapshot_has_outdated(self):
         d, volid = self.nodes["n1"], "ch:100/vm-100-disk-0.qcow2"

@@ -223,7 +223,7 @@ class OneNode(DaemonTest):
         write_conf(self.d, 101, f"scsi0: {mounted}/images/{name}\n")
         conf.unlink()
         self.assertEqual([b["code"] for b in self.plan(to="one")["blocked"]], ["in-use"])
-        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="the storage's own path")
+        self.cli_refused(self.d.pvesm("move", volume, "one", "--delete", "1", check=False), text="change that to the volume id")
         write_conf(self.d, 101, f"scsi0: linked:{name}\n")
         self.d.pvesm("move", "linked:" + name, "one", "--delete", "1")
         self.assertEqual((self.d.volids("old"), self.d.volids("one")), ([], ["one:" + name]))

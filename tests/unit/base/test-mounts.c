@@ -70,6 +70,33 @@ static void type_and_source(void **state)
         assert_string_equal(m.type, "proc");
 }
 
+static void expect_aliases(const char *path, const char *expected)
+{
+        static const char mounts[] = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
+                                     "2 1 8:1 /srv/vms /bound rw - ext4 /dev/sda1 rw\n"
+                                     "3 1 8:2 / /srv/vms/covered rw - ext4 /dev/sda2 rw\n"
+                                     "4 1 0:50 / /mnt/all rw - nfs4 filer:/export rw\n"
+                                     "5 1 0:50 / /mnt/other rw - nfs4 filer:/export2 rw\n"
+                                     "6 1 0:51 / /mnt/part rw - nfs filer:/export/images/ rw\n";
+        AUTO(strlist_deinit) StrList aliases = STRLIST_INIT;
+
+        assert_int_equal(mounts_text_list_aliases(mounts, path, &aliases), 0);
+        assert_int_equal(aliases.n, expected != NULL);
+        if (expected)
+                assert_string_equal(aliases.items[0], expected);
+}
+
+static void other_mounts_of_a_file(void **state)
+{
+        (void) state;
+        expect_aliases("/bound/a", "/srv/vms/a");
+        expect_aliases("/srv/vms/a", "/bound/a");
+        expect_aliases("/srv/vms2/a", NULL);
+        expect_aliases("/bound/covered/a", NULL);
+        expect_aliases("/mnt/part/a", "/mnt/all/images/a");
+        expect_aliases("/mnt/other/a", NULL);
+}
+
 static void real_mount_table(void **state)
 {
         (void) state;
@@ -87,6 +114,7 @@ int main(void)
                 cmocka_unit_test(escaped_names),
                 cmocka_unit_test(root_on_fuse),
                 cmocka_unit_test(type_and_source),
+                cmocka_unit_test(other_mounts_of_a_file),
                 cmocka_unit_test(real_mount_table),
         };
 

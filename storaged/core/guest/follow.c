@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt calls no hook when a disk is plugged, unplugged or replaced, but it rewrites the guest's status file. Only
+ * the files that have changed are read, and libvirtd is not asked, so it may hang.
+ */
+#include "core/guest/follow.h"
+
+#include <sys/inotify.h>
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/guest/agent.h"
+#include "core/guest/domain.h"
+#include "core/guest/places.h"
+#include "core/guest/volumes.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define LOCK_WAIT_USEC (100 * USEC_PER_SEC)
+
+typedef struct Followed {
+        char *name;
+        pid_t pid;
+        FsSeen seen; /* its status file, when its leases were last right */
+        GuestVolumes volumes;
+} Followed;
+
+typedef struct Follower {
+        sd_event_source *watch;
+        VEC(Followed) guests; /* only the duty's job changes them */
+        bool doubts_all;      /* leases may be gone, or paths may have become volumes */
+} Follower;
+
+static void drop(Follower *all, size_t i)
+{
+        free(all->guests.items[i].name);
+        guest_volumes_deinit(&all->guests.items[i].volumes);
+        VEC_REMOVE(&all->guests, i);
+}
+
+void follow_end(Core *c)
+{
+        if (!c->follower)
+                return;
+        while (c->follower->guests.n > 0)
+                drop(c->follower, 0);
+        VEC_DEINIT(&c->follower->guests);
+        (void) sd_event_source_disable_unref(c->follower->watch);
+        free(TAKE(c->follower));
+}
+
+/* The hook of a guest that has ended waits for this lock. Otherwise a lease could be taken after its release. */
+static int lock_guest(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
+{
+        char name[64];
+
+        (void) snprintf(name, sizeof(name), "leases-%s", g->uuid ?: "");
+        return job_lock(j, name, true, LOCK_WAIT_USEC, ret, err);
+}
+
+/* --- one guest */
+
+/* Activates or deactivates the volume, unless that is done or a move is in charge of it. */
+static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, enum volume_op op,
+                  struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { op, storage, .is_part = true };
+        GuestVolumeState state;
+        pid_t pid = 0;
+        int r = job_guest_volume_state(j, volid, &state, err);
+
+        if (r < 0 || !state.is_contested || state.is_moving || state.is_held == (op == VOLUME_ACTIVATE))
+                return r;
+        r = lock_guest(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
+        if (r < 0 || pid != f->pid)
+                return r;
+        r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
+        if (r >= 0)
+                log_info("guest %s: %s volume '%s'", f->name, op == VOLUME_ACTIVATE ? "activated" : "deactivated",
+                         volid);
+        return r;
+}
+
+/* A device stays active: whoever plugs it in again expects it to exist. */
+static bool is_unplugged(const GuestVolume *old, const Guest *g, const GuestVolumes *now)
+{
+        GUEST_EACH_NEED (n, g)
+                if (str_eq(n->path, old->path))
+                        return false;
+        return old->lease == NEED_LEASE_TAKE && !guest_volumes_find(now, old->volid) &&
+               !path_is_device(old->path ?: "");
+}
+
+static int read_status(Job *j, const char *name, Guest *ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
+        int r = args ? job_domain_call(j, "read-status", name, args, &answer, err) : error_oom(err);
+
+        if (r >= 0 && guest_from_json(answer, ret) < 0)
+                return error_oom(err);
+        return r < 0 ? r : job_guest_choose_volumes(j, ret, err);
+}
+
+static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(guest_volumes_deinit) GuestVolumes now = { 0 };
+        AUTO(guest_deinit) Guest g = { 0 };
+        int r = read_status(j, f->name, &g, err) ?: job_guest_volumes(j, &g, &now, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        /* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written.
+         */
+        if (!str_eq(g.state, "running") && !str_eq(g.state, "paused"))
+                return 0;
+        VEC_EACH (v, &now)
+                if (v->lease == NEED_LEASE_TAKE && settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0)
+                        r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
+        /* Not repeated: by then the lease may be that of another guest. */
+        VEC_EACH (v, &f->volumes)
+                if (is_unplugged(v, &g, &now) && settle(j, f, &g, v->volid, VOLUME_DEACTIVATE, &why) < 0)
+                        log_info("guest %s: volume '%s' stays active: %s", f->name, v->volid, why.text);
+        guest_volumes_deinit(&f->volumes);
+        f->volumes = now;
+        now = (GuestVolumes) { 0 };
+        return r;
+}
+
+static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
+{
+        const FsSeen seen = domain_look(job_get_core(j), "run", f->name);
+        pid_t pid = 0;
+        int r;
+
+        if (memcmp(&seen, &f->seen, sizeof(seen)) == 0)
+                return 0;
+        r = domain_read_pid(job_get_core(j), f->name, &pid, err);
+        if (pid != f->pid)
+                guest_volumes_deinit(&f->volumes);
+        f->pid = pid;
+        if (pid > 0)
+                r = follow_guest(j, f, err);
+        if (r >= 0)
+                f->seen = seen;
+        return r;
+}
+
+/* --- the duty */
+
+static int on_status(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source, (void) event;
+        duty_want(core, &follow_duty, 0);
+        return 0;
+}
+
+/* The directory may have been replaced, so the watch is renewed. */
+static int list_names(Core *c, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        sd_event_source *watch = NULL;
+        int r = str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root);
+
+        if (r >= 0)
+                r = sd_event_add_inotify(c->event, &watch, dir, IN_MOVED_TO, on_status, c);
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        (void) sd_event_source_disable_unref(c->follower->watch);
+        c->follower->watch = watch;
+        r = fs_list_dir(dir, &files);
+        VEC_EACH (file, &files)
+                if (r >= 0 && str_ends_with(*file, ".xml"))
+                        r = strlist_add(ret, *file, strlen(*file) - strlen(".xml"));
+        return r;
+}
+
+static int update_guests(Core *c)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT, known = STRLIST_INIT;
+        Follower *all = c->follower;
+        int r = list_names(c, &names);
+
+        for (size_t i = all->guests.n; r >= 0 && i-- > 0;) {
+                Followed *f = &all->guests.items[i];
+
+                if (all->doubts_all)
+                        f->seen = (FsSeen) { 0 };
+                if (strlist_has(&names, f->name))
+                        r = strlist_adds(&known, f->name);
+                else
+                        drop(all, i);
+        }
+        all->doubts_all &= r < 0;
+        VEC_EACH (name, &names)
+                if (r >= 0 && !strlist_has(&known, *name) && (r = VEC_PUSH(&all->guests, (Followed) { *name })) >= 0)
+                        *name = NULL;
+        return r;
+}
+
+static int follow_all(Job *j, void *data, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (!domain_has_hook(c) || !membership_is_quorate(c->members)) /* without the hook, no lease would end */
+                return 0;
+        c->follower = c->follower ?: calloc(1, sizeof(Follower));
+        r = c->follower ? update_guests(c) : -ENOMEM;
+        if (r < 0)
+                return error_set(err, r, "%s: %s", "/run/libvirt/qemu", strerror(-r));
+        VEC_EACH (f, &c->follower->guests)
+                if (r != -ECANCELED && follow_if_changed(j, f, &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (c->follower)
+                c->follower->doubts_all = true;
+        if (!c->is_stopping && domain_has_hook(c))
+                duty_want(c, &follow_duty, 0);
+}
+
+const Duty follow_duty = {
+        .name = "follow",
+        .id = "guests",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = follow_all,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+        .failure = "can't take the leases of a running guest",
+};
+
+/* --- for the hook */
+
+static int add_row(Job *j, const GuestVolume *v, json_object *rows, struct storaged_error *err)
+{
+        GuestVolumeState state = { .is_held = true };
+        int r = v->lease == NEED_LEASE_KEEP ? job_guest_volume_state(j, v->volid, &state, err) : 0;
+        json_object *row;
+
+        if (r < 0 || !state.is_held)
+                return r;
+        row = json_push_object(rows);
+        if (json_add_string(row, "volume", v->volid) < 0 ||
+            json_add_bool01(row, "readonly", v->lease == NEED_LEASE_READ) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+static int list_volumes(Job *j, void *guest, json_object **ret, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        AUTO_JSON *rows = json_object_new_array();
+        AUTO(guest_deinit) Guest g = { 0 };
+        int r = rows && guest_from_json(guest, &g) >= 0 ? lock_guest(j, &g, &lock, err) : error_oom(err);
+
+        if (r >= 0)
+                r = job_guest_locate_needs(j, &g, err) ?: job_guest_add_bases(j, &g, err);
+        if (r >= 0)
+                r = job_guest_choose_volumes(j, &g, err) ?: job_guest_volumes(j, &g, &volumes, err);
+        VEC_EACH (v, &volumes)
+                if (r >= 0)
+                        r = add_row(j, v, rows, err);
+        if (r >= 0)
+                *ret = TAKE(rows);
+        return r;
+}
+
+void follow_list_volumes(Core *c, json_object *guest, reply_fn fn, void *userdata)
+{
+        const JobSpec spec = { "list", "volumes", .run = list_volumes, .data = json_object_get(guest),
+                               .free_data = json_release };
+
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* guest/place.c has given each file an id, and need_get_lease() is the rule. This adds what only the daemon knows. */
+#include "core/guest/volumes.h"
+
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "core/guest/agent.h"
+#include "core/guest/places.h"
+#include "core/volume/records.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+#define HEADERS_TIMEOUT_USEC (60 * USEC_PER_SEC)
+
+void guest_volumes_deinit(GuestVolumes *v)
+{
+        VEC_EACH (volume, v) {
+                free(volume->volid);
+                free(volume->path);
+        }
+        VEC_DEINIT(v);
+}
+
+GuestVolume *guest_volumes_find(const GuestVolumes *v, const char *volid)
+{
+        VEC_EACH (volume, v)
+                if (volid_is_same(volume->volid, volid))
+                        return volume;
+        return NULL;
+}
+
+/* The overlay of a device may have any name, and QEMU can't open it until the device is active. */
+static bool is_inactive_base(const Guest *g, const Need *n)
+{
+        const Need *drive = guest_find_slot(g, n);
+
+        return n->role == NEED_BACKING && drive && need_may_be_overlay(drive) && path_is_device(n->path ?: "") &&
+               access(n->path, F_OK) < 0;
+}
+
+static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes *all, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *volid = lease == NEED_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
+        AUTO_JSON *info = NULL;
+        GuestVolume *v;
+
+        if (!volid)
+                return error_oom(err);
+        v = guest_volumes_find(all, volid);
+        if (v) {
+                v->lease = MAX(v->lease, lease);
+                return 0;
+        }
+        /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
+        if (volume_info(job_get_core(j), volid, &info, &ignored) < 0)
+                return 0;
+        if (VEC_PUSH(all, (GuestVolume) { .lease = lease }) < 0)
+                return error_oom(err);
+        v = &all->items[all->n - 1];
+        v->volid = TAKE(volid);
+        return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;
+}
+
+int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged_error *err)
+{
+        int r = 0;
+
+        GUEST_EACH_NEED (n, g) {
+                enum need_lease lease = need_get_lease(g, n);
+
+                if (lease == NEED_LEASE_KEEP && is_inactive_base(g, n))
+                        lease = NEED_LEASE_TAKE;
+                if (r >= 0 && lease != NEED_LEASE_NONE)
+                        r = add_volume(j, n, lease, ret, err);
+        }
+        return r;
+}
+
+int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_read_records(j, volid, &v, err);
+
+        if (r >= 0)
+                *ret = (GuestVolumeState) { .is_held = lease_holds(&v->lease, job_get_core(j)->node),
+                                            .is_contested = !v->is_local && !v->is_shared_disk,
+                                            .is_moving = v->is_moving };
+        return r;
+}
+
+static bool lacks_layers(const Guest *g, const Need *drive)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->role == NEED_BACKING && guest_find_slot(g, n) == drive)
+                        return false;
+        return need_is_drive(drive) && need_may_be_overlay(drive) && str_eq(drive->format, "qcow2");
+}
+
+static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_make_args(job_get_core(j)), *chains = NULL;
+        int r = json_push(json_ensure(args, "disks", json_object_new_array), need_to_json(g, &g->needs.items[drive]));
+
+        r = r < 0 ? error_oom(err) : job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        JSON_EACH (row, json_get_row(chains, 0)) {
+                AUTO(need_deinit) Need n = { 0 };
+
+                if (need_from_json(row, &n) < 0 || str_set(&n.slot, g->needs.items[drive].slot) < 0)
+                        return error_oom(err);
+                n.is_configured = true;
+                if (n.role == NEED_BACKING && guest_add_need(g, &n) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && !g->is_running && i < g->needs.n; i++)
+                if (lacks_layers(g, &g->needs.items[i]))
+                        r = add_bases(j, g, i, err);
+        return r;
+}
