@@ -337,8 +337,9 @@ static void warn_of_guests(Cli *c, const char *nodes)
 
                 if (strlist_has(&keepers, node))
                         continue;
-                (void) fprintf(stderr, "warning: guest %llu on node ",
-                               (unsigned long long) json_get_uint(guest, "vmid", 0));
+                (void) fputs("warning: guest ", stderr);
+                output_text(stderr, json_object_get_string(json_get(guest, "guest") ?: json_get(guest, "vmid")) ?: "?");
+                (void) fputs(" on node ", stderr);
                 output_text(stderr, node);
                 (void) fputs(" can no longer use ", stderr);
                 output_text(stderr,

@@ -17,7 +17,7 @@
 
 static bool shows_guest(const Request *r, json_object *guest)
 {
-        return guest_is_visible(r, json_object_get_string(json_get(guest, "vmid")));
+        return guest_is_visible(r, json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")));
 }
 
 /* Who may see a volume also learns which guest has it, but not that guest's name. */
@@ -28,8 +28,11 @@ static void hide_names(const Request *r, json_object *o)
                 hide_names(r, json_get_row(o, i));
         if (!json_object_is_type(o, json_type_object))
                 return;
-        if (json_get(o, "name") && json_get(o, "vmid") && !shows_guest(r, o))
+        if (json_get(o, "name") && json_get(o, "vmid") && !shows_guest(r, o)) {
                 json_object_object_del(o, "name");
+                if (json_get_string(o, "guest"))
+                        json_object_object_del(o, "guest");
+        }
         json_object_object_foreach (o, key, value) {
                 (void) key;
                 hide_names(r, value);

@@ -321,6 +321,8 @@ static bool prune(View v, const char *key, json_object *o)
                 (void) prune_array(v, key, o);
                 return false;
         }
+        if (str_eq(key, "vmid") && str_eq(json_object_get_string(o), "0")) /* it has none */
+                return false;
         if (o && IS_ONE_OF(key, "vmid", "guest", "guests", "shared_with"))
                 return is_hidden_guest(v.request, json_object_get_string(o));
         if (!json_object_is_type(o, json_type_string))

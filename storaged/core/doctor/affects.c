@@ -44,7 +44,7 @@ static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_
 
                 if (!json_get(row, "storages") && !storage_in_trouble(c, row))
                         continue;
-                if (!is_read && job_inventory_of_configs(j, &guests, err) < 0) {
+                if (!is_read && job_guests_recorded(j, &guests, err) < 0) {
                         log_debug("%s", err->text); /* the problems themselves must still be shown */
                         break;
                 }

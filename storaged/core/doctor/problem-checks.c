@@ -5,6 +5,7 @@
 #include "core/failover/problems.h"
 #include "core/fencing/fence-status.h"
 #include "core/fencing/power.h"
+#include "core/guest/libvirtd.h"
 #include "core/guest/resume.h"
 #include "core/monitor/delivery.h"
 #include "core/monitor/problems.h"
@@ -22,6 +23,7 @@ const ProblemCheck problem_checks[] = {
         { "thin disks", problems_of_thin_disks },
         { "drains", problems_of_drains },
         { "paths", problems_of_luns },
+        { "libvirt", problems_of_libvirtd },
         { "paused guests", problems_of_paused_guests },
         { "notifications", problems_of_targets },
         { 0 },

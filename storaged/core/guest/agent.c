@@ -114,6 +114,13 @@ int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object 
                           (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec }, ret, err);
 }
 
+int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                       struct storaged_error *err)
+{
+        return call_agent(j, AGENT_LIBVIRT, NULL, NULL,
+                          (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec }, ret, err);
+}
+
 int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
             struct storaged_error *err)
 {

@@ -39,6 +39,9 @@ int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *sl
 /* An operation of storaged-guest that touches a storage, and may hang with it. -ETIMEDOUT: it did. */
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err);
+/* The same for storaged-libvirt, which may hang with libvirtd. */
+int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                       struct storaged_error *err);
 
 /* Ends their processes, after the jobs have ended. */
 void guest_agents_end(Core *c);

@@ -8,7 +8,9 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "core/guest/agent.h"
 #include "core/guest/ha-volumes.h"
+#include "core/guest/places.h"
 #include "core/job/record.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
@@ -151,6 +153,20 @@ const Duty definitions_duty = {
 
 /* --- the records of others */
 
+/* `except`: UUIDs. */
+static int add_domains(json_object *rows, const char *node, const StrList *except, Inventory *v)
+{
+        AUTO(inventory_deinit) Inventory found = { 0 };
+        int r = inventory_add_json(&found, rows);
+
+        INVENTORY_EACH (g, &found) {
+                g->owner = GUEST_LIBVIRT;
+                if (r >= 0 && !strlist_has(except, g->uuid ?: ""))
+                        r = str_set(&g->node, node) ?: str_set(&g->pinned, "its definition can't be changed until that node is back") ?: inventory_add(v, g);
+        }
+        return r;
+}
+
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
@@ -159,20 +175,34 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
 
         if (r >= 0 && records.n > 0)
                 r = job_list_ha_domains(j, &under_ha, err);
-        if (r < 0)
-                return r;
-        VEC_EACH (record, &records) {
-                AUTO(inventory_deinit) Inventory found = { 0 };
+        VEC_EACH (record, &records)
+                if (r >= 0 && strlist_has(silent, record->name) &&
+                    add_domains(json_get(record->data, "guests"), record->name, &under_ha, v) < 0)
+                        r = error_oom(err);
+        return r;
+}
 
-                if (r >= 0 && strlist_has(silent, record->name))
-                        r = inventory_add_json(&found, json_get(record->data, "guests"));
-                INVENTORY_EACH (g, &found) {
-                        g->owner = GUEST_LIBVIRT;
-                        if (r >= 0 && !strlist_has(&under_ha, g->uuid ?: ""))
-                                r = str_set(&g->node, record->name)
-                                            ?: str_set(&g->pinned, "its definition can't be changed until that node is back")
-                                            ?: inventory_add(v, g);
-                }
+int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then what we have published counts */
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO_JSON *args = NULL, *own = NULL;
+        const Core *c = job_get_core(j);
+        const StrList none = STRLIST_INIT;
+        char file[DEFINITION_PATH_SIZE];
+        int r;
+
+        if (definitions_find(c, file) && (args = places_make_args(c)))
+                (void) job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &own, &ignored);
+        if (add_domains(own, c->node, &none, v) < 0)
+                return error_oom(err);
+        r = membership_is_cluster(c->members) ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+        VEC_EACH (record, &records) {
+                const Member *m = membership_find(c->members, record->name);
+
+                if (r >= 0 && m && !(m->is_local && own) &&
+                    add_domains(json_get(record->data, "guests"), record->name, &none, v) < 0)
+                        r = error_oom(err);
         }
-        return r < 0 ? error_oom(err) : 0;
+        return r;
 }

@@ -16,3 +16,5 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 /* Appends the guests that the `silent` nodes have published, except those of HA: ha-volumes.h follows them to their
  * next node. */
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
+/* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
+int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/guest/guest.h"
 
+#include "core/guest/definitions.h"
 #include "core/guest/guard.h"
 #include "core/guest/overlays.h"
 #include "wire/json-rows.h"
@@ -12,7 +13,8 @@ json_object *guest_to_summary(const Guest *g)
         AUTO_JSON *o = json_object_new_object();
 
         if (json_add_uint(o, "vmid", g->vmid) < 0 || json_add_string(o, "node", g->node) < 0 ||
-            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 || json_add_string(o, "name", g->name) < 0)
+            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
+            json_add_string(o, "name", g->name) < 0 || json_add_string(o, "guest", g->vmid > 0 ? NULL : g->id) < 0)
                 return NULL;
         return TAKE(o);
 }
@@ -31,11 +33,11 @@ int guests_add_users(const Inventory *v, const char *storage, const char *node, 
         uint64_t last = 0; /* a guest may be seen on two nodes while it migrates */
 
         INVENTORY_EACH (g, v) {
-                bool is_wanted =
-                        storage && g->vmid != last && (!node || str_eq(g->node, node)) && needs_storage(g, storage);
+                bool is_wanted = storage && (g->vmid > 0 ? g->vmid != last : !json_find_row(rows, "guest", g->id)) &&
+                                 (!node || str_eq(g->node, node)) && needs_storage(g, storage);
                 json_object *summary;
 
-                for (size_t i = 0; is_wanted && i < n_before; i++)
+                for (size_t i = 0; is_wanted && g->vmid > 0 && i < n_before; i++)
                         is_wanted = json_get_uint(json_get_row(rows, i), "vmid", 0) != g->vmid;
                 if (!is_wanted)
                         continue;
@@ -56,10 +58,16 @@ static int compare_vmid(const void *key, const void *guest)
 
 const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
 {
-        return v->guests.n > 0 ? bsearch(&vmid, v->guests.items, v->guests.n, sizeof(Guest), compare_vmid) : NULL;
+        return vmid > 0 && v->guests.n > 0 ? bsearch(&vmid, v->guests.items, v->guests.n, sizeof(Guest), compare_vmid)
+                                           : NULL;
 }
 
 /* --- lists */
+
+int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        return job_add_recorded_domains(j, ret, err) ?: job_inventory_of_configs(j, ret, err);
+}
 
 static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
 {

@@ -20,14 +20,21 @@ int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged
 /* The guests and overlays that a plan needs: for all volumes of a storage, or for one volume. The other one is NULL. */
 int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err);
 
+/*
+ * All guests of the cluster by their records, without asking a node or libvirtd: first libvirt's, then those with a
+ * <vmid>.conf, by VMID. After an error, *ret has what was read.
+ */
+int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err);
+
 /* --- pure */
 
 /* job_guest_find() in an inventory that was read before. */
 int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err);
 
-/* {"vmid", "name"?, "node", "type"} of a guest with a <vmid>.conf; new reference, NULL: out of memory. */
+/* {"vmid", "name"?, "node", "type"}. Without a VMID, that is 0, and "guest" is its id. New reference, NULL: out of
+ * memory. */
 json_object *guest_to_summary(const Guest *g);
 /* Appends the summaries of the guests on `node` (NULL: on all) that need the storage, unless `rows` has them. */
 int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows);
-/* Borrowed, or NULL. `v` comes from job_inventory_of_configs(), which sorts it. */
+/* Borrowed, or NULL. `v` comes from job_guests_recorded(), which sorts it. */
 const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid);

@@ -195,6 +195,16 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
+/* Whether the node's records stand in for its answer. Moves and renames must reach every guest. */
+static bool do_records_count(const InventoryQuery *q, const Member *m, int error)
+{
+        bool lacks_route = error == -ENOENT || error == -ENOSYS || error == -EOPNOTSUPP;
+        bool is_unreachable = error == -EHOSTDOWN || error == -ETIMEDOUT;
+
+        return !m || !m->is_online || q->trusts_configs || lacks_route ||
+               (is_unreachable && q->depth == INVENTORY_VISIBLE && q->volid);
+}
+
 /* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
 {
@@ -213,9 +223,8 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
                         r = strlist_adds(&a->nodes, answer->node);
-                else if (!m || !m->is_online || a->query->trusts_configs || code == -ENOENT || code == -ENOSYS ||
-                         code == -EOPNOTSUPP)
-                        r = 0; /* it has just left, or lacks the route: its configurations stand in */
+                else if (do_records_count(a->query, m, code))
+                        r = 0;
                 else
                         return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
                                          answer->err.text);
@@ -307,7 +316,7 @@ static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storag
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t first = v->guests.n;
-        int r = job_aside(j, list_nodes, &nodes, err);
+        int r = a->query->part == INVENTORY_BEFORE_LOCK ? 0 : job_aside(j, list_nodes, &nodes, err);
 
         for (size_t i = 0; r >= 0 && i < nodes.n; i++)
                 if (is_silent(a, nodes.items[i]))
@@ -386,8 +395,11 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         r = recall_absent_nodes(j, &a, err);
         if (r >= 0)
                 r = ask_nodes(j, &a, path.data, ret, err);
-        if (r < 0 || q->part == INVENTORY_BEFORE_LOCK)
+        if (r < 0)
                 return r;
+        if (q->part ==
+            INVENTORY_BEFORE_LOCK) /* old nodes come in the second part, but a silent one may be back by then */
+                strlist_deinit(&a.nodes);
         for (size_t i = 0; q->with_layers && i < a.nodes.n; i++)
                 if (strlist_adds(&old, a.nodes.items[i]) < 0)
                         return error_set(err, -ENOMEM, "out of memory");

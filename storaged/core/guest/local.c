@@ -13,6 +13,7 @@
 #include "core/guest/configs.h"
 #include "core/guest/definitions.h"
 #include "core/guest/host-disk.h"
+#include "core/guest/libvirtd.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
 #include "wire/guestconf.h"
@@ -82,11 +83,17 @@ static int join_domain(Guest *process, Guest *domain)
         return r;
 }
 
-static int add_domain(Inventory *v, Guest *domain)
+/* A definition from libvirt's files does not say whether the guest runs. A list shows its process instead. */
+static int add_domain(Inventory *v, Guest *domain, bool is_list)
 {
-        INVENTORY_EACH (process, v)
-                if (domain->is_running && domain->uuid && str_eq(process->uuid, domain->uuid))
+        INVENTORY_EACH (process, v) {
+                if (!domain->uuid || !str_eq(process->uuid, domain->uuid))
+                        continue;
+                if (domain->is_running)
                         return join_domain(process, domain);
+                if (domain->problem && is_list)
+                        return 0;
+        }
         return inventory_add(v, domain);
 }
 
@@ -105,7 +112,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         AUTO(inventory_deinit) Inventory domains = { 0 };
         AUTO_JSON *args = NULL, *answer = NULL;
         char file[DEFINITION_PATH_SIZE] = "";
-        bool is_needed;
+        bool is_urgent = l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK, is_needed;
         int r = 0;
 
         if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
@@ -113,8 +120,8 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         is_needed = definitions_find(c, file);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
-                r = (args = make_args(l)) ? job_agent(j, AGENT_LIBVIRT, "list", NULL, args, &answer, err) : -ENOMEM;
-        if (r < 0 && args && is_needed && l->query->depth == INVENTORY_VISIBLE && l->query->volid)
+                r = (args = make_args(l)) ? job_libvirtd_list(j, args, is_urgent, &answer, err) : -ENOMEM;
+        if (r < 0 && args && is_needed && l->query->depth == INVENTORY_VISIBLE)
                 r = job_check_stop(j, err) ?: job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
         if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
@@ -127,7 +134,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
                 r = inventory_add_json(&domains, answer);
         INVENTORY_EACH (domain, &domains)
                 if (r >= 0)
-                        r = add_domain(&l->found, domain);
+                        r = add_domain(&l->found, domain, !l->query->volid);
         return r;
 }
 

@@ -227,6 +227,8 @@ static int check_guest(const Core *core, const Check *c, struct storaged_error *
                 return error_set(err, -ESRCH, "it is not running");
         if (c->guest->problem)
                 return error_set(err, -EBUSY, "%s", c->guest->problem);
+        if (str_eq(c->guest->pinned, GUEST_IN_BACKUP))
+                return error_set(err, -EBUSY, "%s", c->guest->pinned);
         if (c->guest->lock)
                 return error_set(err, -EBUSY, "it is locked (%s)", c->guest->lock);
         return membership_check_quorum(core->members, err);
@@ -388,7 +390,7 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
 
         (void) data;
         if (r >= 0 && listing.n > 0)
-                r = job_inventory_of_configs(j, &guests, err);
+                r = job_guests_recorded(j, &guests, err);
         if (r < 0)
                 return r;
         VEC_EACH (one, &listing) {

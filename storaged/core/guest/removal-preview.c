@@ -85,8 +85,10 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
+                const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0))
+                                         ?: inventory_find_named(guests, json_get_string(row, "guest"));
 
-                GUEST_EACH_NEED (n, guests_find_vmid(guests, json_get_uint(row, "vmid", 0)))
+                GUEST_EACH_NEED (n, g)
                         if (r >= 0 && volid_is_on(n->volid, storage))
                                 r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
         }
@@ -106,7 +108,7 @@ static int removal_preview_run(Job *j, void *storage, json_object **ret, struct 
         if (r >= 0)
                 r = add_volumes(j, storage, o, err);
         if (r >= 0)
-                r = job_inventory_of_configs(j, &guests, err);
+                r = job_guests_recorded(j, &guests, err);
         if (r < 0)
                 return r;
         if (add_guests(&guests, storage, o) < 0)
@@ -119,7 +121,7 @@ static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *o = json_object_new_object();
-        int r = job_inventory_of_configs(j, &guests, err);
+        int r = job_guests_recorded(j, &guests, err);
 
         if (r < 0)
                 return r;

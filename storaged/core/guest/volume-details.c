@@ -136,12 +136,18 @@ static int index_guests(const Index *x)
                         if (r >= 0 && n->volid && n->role != NEED_BACKING)
                                 r = json_add_uint(x->owners, n->volid, (uint64_t) (g - x->guests.guests.items));
                         if (r >= 0)
-                                r = index_words(x, n->volid ?: n->path);
+                                r = index_words(x, n->volid ?: n->path ?: "");
                 }
                 for (size_t i = 0; r >= 0 && i < g->comments.n; i++)
                         r = index_words(x, g->comments.items[i]);
         }
         return r;
+}
+
+/* Only where guests have a <vmid>.conf does a volume's number suggest that one is missing. They come last. */
+static bool has_configs(const Inventory *v)
+{
+        return v->guests.n > 0 && v->guests.items[v->guests.n - 1].vmid > 0;
 }
 
 static int add_guest(const Listing *l, const Index *x, bool is_complete, json_object *row)
@@ -153,7 +159,7 @@ static int add_guest(const Listing *l, const Index *x, bool is_complete, json_ob
                 guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
         if (guest)
                 return json_add_new(row, "guest", guest_to_summary(guest));
-        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || x->guests.guests.n == 0 || has_lease(l, row) ||
+        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || !has_configs(&x->guests) || has_lease(l, row) ||
             json_get(x->words, volid_get_file_name(volid)))
                 return 0;
         return json_add_bool01(row, "orphan", true);
@@ -162,7 +168,7 @@ static int add_guest(const Listing *l, const Index *x, bool is_complete, json_ob
 static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
 {
         AUTO(index_deinit) Index x = { .owners = json_object_new_object(), .words = json_object_new_object() };
-        int r = job_inventory_of_configs(j, &x.guests, err);
+        int r = job_guests_recorded(j, &x.guests, err);
 
         if (r == -ECANCELED)
                 return r;

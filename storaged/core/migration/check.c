@@ -47,6 +47,8 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
                 return error_set(err, -EBUSY, "can't migrate a running guest without --online");
         if (str_eq(g->pinned, GUEST_SAVED))
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+        if (str_eq(g->pinned, GUEST_IN_BACKUP))
+                return error_set(err, -EBUSY, "%s", g->pinned);
         if (g->pinned)
                 return error_set(err, -EBUSY, "libvirt can't take its snapshots along: delete them first");
         return 0;

@@ -9,6 +9,7 @@
 
 #include "guest/libvirt/domain.h"
 #include "guest/place.h"
+#include "wire/guest.h"
 #include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
@@ -169,6 +170,23 @@ static int add_snapshots(const Walk *w, virDomain *domain, struct storaged_error
         return r;
 }
 
+/* A backup is not in the domain's XML. If its scratch file fails, so do the guest's writes. */
+static int add_backup(Walk w, virDomain *domain, json_object *guest)
+{
+        AUTO(freep) char *text = virDomainBackupGetXMLDesc(domain, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+        xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "disks"), "disk");
+        int r = text ? json_add_string(guest, "pinned", GUEST_IN_BACKUP) : 0;
+
+        for (w.role = "scratch"; r >= 0 && disk; disk = xml_next(disk->next, "disk")) {
+                const xmlNode *file = xml_child(disk, "scratch") ?: xml_child(disk, "target");
+
+                w.key = xml_get(disk, "name");
+                r = file ? add_source(&w, file) : 0;
+        }
+        return r;
+}
+
 int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
               struct storaged_error *err)
 {
@@ -179,7 +197,7 @@ int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *plac
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++)
                 r = json_push(needs, json_object_get(json_get_row(disks, i)));
         if (r >= 0 && live)
-                r = walk(w, xmlDocGetRootElement(live));
+                r = walk(w, xmlDocGetRootElement(live)) ?: add_backup(w, domain, guest);
         w.flag = "configured";
         if (r >= 0 && stored)
                 r = walk(w, xmlDocGetRootElement(stored));

@@ -4,6 +4,7 @@
 refused, live-migrated, fail to migrate, and end."""
 import os
 import shutil
+import signal
 import socket
 import sys
 import threading
@@ -278,6 +279,40 @@ class Libvirt(ClusterTest):
         n1.d.pvesm("migrate", "check", "web", "--target", "n2")
         self.virsh(n1, "destroy", "web")
         expect()
+
+    def test_the_records_of_a_silent_libvirtd_count(self):
+        d, libvirtd = self.n1.d, self.libvirtds[self.n2]
+        self.virsh(self.n2, "define", self.domain)
+        web = {"vmid": 0, "guest": "web", "name": "web", "node": "n2", "type": "qemu", "volumes": [self.volid]}
+        self.assertEqual(self.n2.d.get("/storage/pool/guests"), [web])
+        wait_until(lambda: d.get("/storage/pool/guests") == [web], "it is published")
+
+        def is_reported():
+            return "LIBVIRT_SILENT" in [p["code"] for p in d.get("/cluster/problems")]
+        libvirtd.process.send_signal(signal.SIGSTOP)
+        try:
+            self.assertIn("is needed by guest web", d.pvesm("free", self.volid, check=False).err)
+            d.pvesm("free", d.alloc("pool", 101, size="1M"))
+            wait_until(is_reported, "it is a problem")
+        finally:
+            libvirtd.process.send_signal(signal.SIGCONT)
+        wait_until(lambda: not is_reported(), "it answers again")
+        libvirtd.kill()
+        self.assertIn("libvirtd does not answer on node 'n2'", self.n2.d.pvesm("doctor", check=False).out)
+        self.assertEqual([guest["id"] for guest in d.get("/nodes/n2/guests", depth="visible")], ["web"])
+        self.assertIn("guest web on node n2 can no longer use", d.pvesm("set", "pool", "--disable", "1").err)
+
+    def test_a_running_backup_is_seen(self):
+        d, scratch = self.n1.d, self.n1.d.add_dir("spare") + "/scratch"
+        self.virsh(self.n1, "create", self.domain, "--paused")
+        with open(self.tmp + "/backup.xml", "w", encoding="utf-8") as f:
+            f.write(f"<domainbackup mode='pull'><server transport='unix' socket='{self.tmp}/nbd'/>"
+                    f"<disks><disk name='vda' type='file'><scratch file='{scratch}'/></disk></disks></domainbackup>")
+        self.virsh(self.n1, "backup-begin", "web", f.name)
+        for words in ("move", self.volid, "spare", "--dry-run"), ("migrate", "check", "web", "--target", "n2"):
+            said = d.pvesm(*words, check=False)
+            self.assertIn("a backup is running", said.out + said.err)
+        self.assertIn(scratch, str(d.get(d.at("spare", "/drain"), to="pool")["blocked"]))
 
     def test_a_guest_of_a_dead_node_keeps_its_disk(self):
         d, path = self.n1.d, self.n1.d.path(self.volid)
