@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "guest/libvirt/disk-xml.h"
 
+#include <libxml/parser.h>
+
 #include "guest/libvirt/secret.h"
+#include "guest/lookup.h"
 #include "guest/place.h"
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
@@ -53,6 +56,27 @@ void xml_remove(xmlNode *node)
         xmlFreeNode(node);
 }
 
+char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
+{
+        AUTO(freep) char *dir = (char *) xmlNodeGetContent(xml_child(xml_child(pool, "target"), "path"));
+        char *path = NULL;
+
+        if (dir)
+                (void) str_printf(&path, "%s/%s", dir, xml_get(source, "volume") ?: "");
+        return path;
+}
+
+/* libvirt knows no volumes of an inactive pool, nor new files. One that is not found is still known by its name. */
+static char *find_unlisted(virStoragePool *pool, const xmlNode *source)
+{
+        AUTO(freep) char *text = virStoragePoolGetXMLDesc(pool, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+        AUTO(freep) char *path = disk_xml_path_in_pool(xmlDocGetRootElement(doc), source);
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        return path && lookup_path(path, &found) >= 0 ? TAKE(path) : NULL;
+}
+
 static char *path_in_pool(virConnect *connection, const xmlNode *source)
 {
         AUTO(virStoragePoolFreep)
@@ -60,7 +84,9 @@ static char *path_in_pool(virConnect *connection, const xmlNode *source)
         AUTO(virStorageVolFreep)
         virStorageVol *volume = pool ? virStorageVolLookupByName(pool, xml_get(source, "volume")) : NULL;
 
-        return volume ? virStorageVolGetPath(volume) : NULL;
+        if (volume)
+                return virStorageVolGetPath(volume);
+        return pool ? find_unlisted(pool, source) : NULL;
 }
 
 int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret)

@@ -119,6 +119,15 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
         return 0;
 }
 
+/* The next start uses the definition in the managed save. If that is damaged, libvirt can't restore it either. */
+static int add_saved_disks(virDomain *domain, json_object *places, json_object *disks)
+{
+        AUTO(freep) char *text = virDomainManagedSaveGetXMLDesc(domain, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+
+        return domain_add_disks(virDomainGetConnect(domain), doc, "configured", places, disks);
+}
+
 static int add_errors(virDomain *domain, json_object *disks)
 {
         virDomainDiskError errors[GUESTCONF_DISKS_MAX];
@@ -218,6 +227,8 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
             json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
             (is_running && domain_add_disks(virDomainGetConnect(domain), live, "attached", places, disks) < 0) ||
             (stored && domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, disks) < 0) ||
+            (!is_running && str_eq(json_get_string(guest, "pinned"), GUEST_SAVED) &&
+             add_saved_disks(domain, places, disks) < 0) ||
             (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
                 return -ENOMEM;
         r = needs_add(domain, is_running ? live : NULL, stored, places, guest, err);

@@ -2,13 +2,18 @@
 /* While libvirt does not answer, its files still tell which volumes its guests need, and which they don't. */
 #include "guest/libvirt/stored.h"
 
+#include <fcntl.h>
 #include <libxml/parser.h>
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "guest/libvirt/domain.h"
 #include "guest/libvirt/needs.h"
 #include "wire/json-rows.h"
+
+#define SAVE_HEADER_SIZE 92 /* of a memory image; the definition follows, and ends with a NUL */
+#define SAVE_XML_MAX (1u << 20)
 
 static const char *get_text(const xmlNode *parent, const char *name)
 {
@@ -25,20 +30,21 @@ static xmlDoc *read_file(const char *path)
 /* Gives a volume of a pool its path. If the pool has none, the volume is still known by its name. */
 static int resolve_pool(const char *root, xmlNode *source)
 {
-        AUTO(freep) char *file = NULL, *path = NULL;
-        AUTO(xmlFreeDocp) xmlDoc *pool = NULL;
-        const char *dir;
+        static const char *const tops[] = { "run", "etc" }; /* a transient pool is only in the first */
+        AUTO(freep) char *path = NULL;
 
-        if (!xml_get(source, "pool"))
-                return 0;
-        if (str_printf(&file, "%s/etc/libvirt/storage/%s.xml", root, xml_get(source, "pool")) < 0)
-                return -ENOMEM;
-        pool = read_file(file);
-        dir = get_text(xml_child(xmlDocGetRootElement(pool), "target"), "path");
-        if (dir &&
-            (str_printf(&path, "%s/%s", dir, xml_get(source, "volume") ?: "") < 0 || !xml_set(source, "file", path)))
-                return -ENOMEM;
-        return 0;
+        for (size_t i = 0; xml_get(source, "pool") && !path && i < ELEMENTSOF(tops); i++) {
+                AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+                AUTO(freep) char *file = NULL;
+                const xmlNode *top;
+
+                if (str_printf(&file, "%s/%s/libvirt/storage/%s.xml", root, tops[i], xml_get(source, "pool")) < 0)
+                        return -ENOMEM;
+                doc = read_file(file);
+                top = xmlDocGetRootElement(doc);
+                path = disk_xml_path_in_pool(xml_child(top, "pool") ?: top, source);
+        }
+        return path && !xml_set(source, "file", path) ? -ENOMEM : 0;
 }
 
 typedef struct Reading {
@@ -48,6 +54,11 @@ typedef struct Reading {
 } Reading;
 
 typedef int (*add_fn)(const Reading *rd, xmlDoc *doc, const char *name, json_object *rows);
+
+static int refuse_unreadable(const Reading *rd, const char *path)
+{
+        return error_set(rd->err, -EIO, "libvirt does not answer, and %s can't be read: start libvirtd", path);
+}
 
 static int add_files(const Reading *rd, const char *top, const char *below, add_fn add, json_object *rows)
 {
@@ -71,9 +82,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
                         continue;
                 doc = read_file(path);
                 name = get_text(xmlDocGetRootElement(doc), "name");
-                r = name ? add(rd, doc, name, rows)
-                         : error_set(rd->err, -EIO, "libvirt does not answer, and %s can't be read: start libvirtd",
-                                     path);
+                r = name ? add(rd, doc, name, rows) : refuse_unreadable(rd, path);
         }
         return r;
 }
@@ -98,6 +107,27 @@ static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char
                        ?: needs_add_stored(doc, flag, NULL, rd->places, needs);
 }
 
+/* The definition in a managed save may have other disks. If it is damaged, libvirt can't restore it either. */
+static int add_saved(const Reading *rd, const char *name, json_object *guest)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", rd->root, name) < 0)
+                return -ENOMEM;
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0 && errno == ENOENT)
+                return 0;
+        text = calloc(1, SAVE_XML_MAX + 1);
+        if (!text)
+                return -ENOMEM;
+        if (fd < 0 || pread(fd, text, SAVE_XML_MAX, SAVE_HEADER_SIZE) < 0)
+                return refuse_unreadable(rd, path);
+        doc = xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET | XML_PARSE_NOERROR);
+        return doc ? describe(rd, doc, name, "configured", guest) : 0;
+}
+
 static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_object *guests)
 {
         json_object *guest = json_push_object(guests);
@@ -105,7 +135,8 @@ static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_obje
         if (describe(rd, doc, name, "configured", guest) < 0 || json_add_bool01(guest, "persistent", true) < 0 ||
             json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0)
                 return -ENOMEM;
-        return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
+        return add_saved(rd, name, guest)
+                       ?: add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
 }
 
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)

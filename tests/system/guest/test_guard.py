@@ -355,7 +355,8 @@ class OneNode(Refusals, DaemonTest):
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", self.path, disk)
         store("etc/libvirt/storage/disks", f"<pool type='dir'><target><path>{disk.parent}</path></target></pool>")
         store("var/lib/libvirt/qemu/snapshot/db/old", f"<domainsnapshot><name>old</name>{domain(f'file={self.d.path(past)!r}')}</domainsnapshot>")
-        for source in f"file='{disk}'", f"pool='disks' volume='{disk.name}'":
+        store("run/libvirt/storage/transient", f"<poolstate><pool type='dir'><target><path>{disk.parent}</path></target></pool></poolstate>")
+        for source in f"file='{disk}'", f"pool='disks' volume='{disk.name}'", f"pool='transient' volume='{disk.name}'":
             store("etc/libvirt/qemu/db", domain(source))
             self.all_refused(self.d, [("free", self.volid), ("rollback", self.volid, "before"), ("free", top), ("free", past)],
                              "is needed by guest db")

@@ -162,6 +162,22 @@ class Libvirt(ClusterTest):
         wait_until(lambda: "running" in self.state(self.n2), "the target is resumed", 60, 0.1)
         self.wait_held(("n2", 1))
 
+    def test_disks_that_the_definition_does_not_show_are_guarded(self):
+        n1 = self.n1
+        base = n1.d.alloc("pool", 101, size="1M")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", n1.d.path(base), f"{self.tmp}/top.qcow2")
+        with open(f"{self.tmp}/disk.xml", "w", encoding="utf-8") as f:
+            f.write("<disk type='volume'><driver type='qcow2'/><source pool='inactive' volume='top.qcow2'/><target dev='vdb'/></disk>")
+        for words in (("define", self.domain), ("start", "web", "--paused"), ("pool-define-as", "inactive", "dir", "--target", self.tmp),
+                      ("pool-start", "inactive"), ("attach-device", "web", f.name, "--config"), ("pool-destroy", "inactive"),
+                      ("detach-disk", "web", "vda", "--config"), ("managedsave", "web")):
+            self.virsh(n1, *words)
+        self.assertIn("guest web (backing file of vdb)", n1.d.pvesm("free", base, check=False).err)
+        self.assertIn("its saved state refers", n1.d.pvesm("rename", self.volid, "--vmid", "300", check=False).err)
+        self.libvirtds[n1].kill()
+        os.symlink(f"{self.libvirtds[n1].top}/lib/libvirt", f"{n1.root}/var/lib/libvirt")
+        self.assertIn("guest web (vda)", n1.d.pvesm("free", self.volid, check=False).err)
+
     def test_saved_memory_keeps_its_disk(self):
         n1, n2 = self.n1, self.n2
         self.virsh(n1, "define", self.domain)
