@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/fs.h"
 #include "base/str.h"
 
 #define TIMEOUT_S 2
 
 typedef struct Attempt {
         char path[PATH_MAX];
+        int (*look)(const char *path, Lookup *ret);
         Lookup found;
         int result;
         atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
@@ -30,14 +32,41 @@ static void attempt_release(Attempt *a)
         free(a);
 }
 
+static int follow_links(const char *path, Lookup *ret)
+{
+        if (stat(path, &ret->st) < 0)
+                return -errno;
+        ret->real = realpath(path, NULL) ?: strdup(path);
+        return ret->real ? 0 : -ENOMEM;
+}
+
+static int read_spelling(const char *path, Lookup *ret)
+{
+        AUTO(freep) char *dir = strdup(path), *listed = strdup(path);
+
+        if (!dir || !listed)
+                return -ENOMEM;
+        if (stat(path, &ret->st) < 0)
+                return -errno;
+        for (char *name; (name = strrchr(dir, '/')) && name > dir;) {
+                AUTO(strlist_deinit) StrList entries = STRLIST_INIT;
+
+                *name++ = '\0';
+                if (fs_list_dir(dir, &entries) < 0 || strlist_has(&entries, name))
+                        continue;
+                for (size_t i = 0; i < entries.n; i++)
+                        if (strcasecmp(entries.items[i], name) == 0)
+                                memcpy(listed + (name - dir), entries.items[i], strlen(name));
+        }
+        ret->real = TAKE(listed);
+        return 0;
+}
+
 static void *attempt_run(void *data)
 {
         Attempt *a = data;
 
-        if (stat(a->path, &a->found.st) < 0)
-                a->result = -errno;
-        else if (!(a->found.real = realpath(a->path, NULL) ?: strdup(a->path)))
-                a->result = -ENOMEM;
+        a->result = a->look(a->path, &a->found);
         attempt_release(a);
         return NULL;
 }
@@ -53,7 +82,7 @@ static bool is_silent(const char *path)
         return false;
 }
 
-int lookup_path(const char *path, Lookup *ret)
+static int attempt(int (*look)(const char *path, Lookup *ret), const char *path, Lookup *ret)
 {
         AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
         struct timespec deadline;
@@ -63,6 +92,7 @@ int lookup_path(const char *path, Lookup *ret)
                 return a ? -ENAMETOOLONG : -ENOMEM;
         if (is_silent(path))
                 return -ETIMEDOUT;
+        a->look = look;
         memcpy(a->path, path, strlen(path));
         (void) clock_gettime(CLOCK_REALTIME, &deadline);
         deadline.tv_sec += TIMEOUT_S;
@@ -78,6 +108,16 @@ int lookup_path(const char *path, Lookup *ret)
         if (a->result >= 0)
                 *ret = a->found;
         return a->result;
+}
+
+int lookup_path(const char *path, Lookup *ret)
+{
+        return attempt(follow_links, path, ret);
+}
+
+int lookup_spelling(const char *path, Lookup *ret)
+{
+        return attempt(read_spelling, path, ret);
 }
 
 void lookup_deinit(Lookup *l)

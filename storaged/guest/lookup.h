@@ -10,6 +10,8 @@ typedef struct Lookup {
 
 /* The errors of stat() and realpath(), or -ETIMEDOUT after two seconds; then at once for the paths beside it. */
 int lookup_path(const char *path, Lookup *ret);
+/* The same, but `real` keeps the links, and has each name in the case in which its directory lists it. */
+int lookup_spelling(const char *path, Lookup *ret);
 void lookup_deinit(Lookup *l);
 /* A new request begins: the paths that did not answer are tried again. */
 void lookup_forget(void);

@@ -9,6 +9,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "base/mounts.h"
 #include "guest/lookup.h"
 #include "wire/guest.h"
@@ -16,6 +17,8 @@
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
+
+#define MOUNT_TABLE_MAX (16u << 20)
 
 static char *read_attribute(dev_t device, const char *name)
 {
@@ -188,6 +191,49 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
         return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }
 
+/* From the table of mounts, so that no other storage is touched. It is noted in the place. */
+static bool may_ignore_case(json_object *place, const char *dir)
+{
+        static const char *const types[] = { "cifs", "smb3", "exfat", "vfat", "ntfs3", "fuseblk", "fuse" };
+        AUTO(freep) char *table = NULL;
+        bool is_listed = false;
+        Mount mount;
+
+        if (json_get(place, "caseless"))
+                return json_get_bool(place, "caseless", false);
+        if (fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) >= 0 &&
+            mounts_text_find(table, dir, &mount) > 0)
+                for (size_t i = 0; i < ELEMENTSOF(types); i++)
+                        is_listed |= str_eq(mount.type, types[i]);
+        (void) json_add_bool01(place, "caseless", is_listed);
+        return is_listed;
+}
+
+/* These are in lower case on every storage. */
+static bool is_generated_name(const char *rest)
+{
+        int end = 0;
+
+        (void) sscanf(rest, "%*[0-9]/vm-%*[0-9]-disk-%*[0-9].%*[a-z0-9]%n", &end);
+        return end > 0 && rest[end] == '\0';
+}
+
+/* A guest may name a file in any case that the file system accepts. Returns the storage's own spelling, or NULL. */
+static char *respell(json_object *place, const char *path)
+{
+        AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
+        const char *dir = json_get_string(place, "dir") ?: "";
+        size_t n = strlen(dir);
+
+        if (dir[0] != '/' || path_is_device(dir) || strncasecmp(path, dir, n) != 0 || path[n] != '/' ||
+            is_generated_name(skip_dir(path, dir) ?: "") || !may_ignore_case(place, dir))
+                return NULL;
+        if (lookup_spelling(dir, &top) < 0 || lookup_spelling(path, &file) < 0 || !str_skip(file.real, top.real))
+                return NULL;
+        memcpy(file.real, dir, n);
+        return TAKE(file.real);
+}
+
 static bool is_hinted(json_object *place, const char *name)
 {
         json_object *hints = json_get(place, "hints");
@@ -218,8 +264,9 @@ static int collect(json_object *places, const char *name, const char *path, bool
         for (int pass = 0; pass < 2 && n == 0; pass++)
                 for (size_t i = 0; i < json_count_rows(places); i++) {
                         json_object *place = json_get_row(places, i);
-                        const char *rest = pass > 0 || is_hinted(place, name) ? match(place, path, is_resolved) : NULL;
-                        AUTO(freep) char *volid = NULL;
+                        bool is_candidate = pass > 0 || is_hinted(place, name);
+                        AUTO(freep) char *volid = NULL, *listed = is_candidate ? respell(place, path) : NULL;
+                        const char *rest = is_candidate ? match(place, listed ?: path, is_resolved) : NULL;
 
                         if (!rest)
                                 continue;

@@ -46,23 +46,26 @@ class HangFs:
     def serve(self) -> None:
         while self.end not in select.select([self.fd, self.end], [], [])[0]:
             try:
-                op, unique = struct.unpack_from("4xIQ", os.read(self.fd, 65536))
+                request = os.read(self.fd, 65536)
             except BlockingIOError:
                 continue  # withdrawn
             except OSError as e:
                 if e.errno == errno.ENODEV:
                     return  # unmounted
                 raise
+            op, unique, node = struct.unpack_from("4xIQQ", request)
             if op in (FORGET, BATCH_FORGET, INTERRUPT):
                 continue
-            error = self.error or (0 if op in REPLIES else errno.ENOENT if op == LOOKUP else errno.EROFS)
-            body = b"" if error else REPLIES.get(op, b"")
+            error, body = (self.error, b"") if self.error else self.answer(op, node, request[40:])
             reply = struct.pack("IiQ", 16 + len(body), -error, unique) + body
             with self.lock:
                 if self.is_hanging:
                     self.held.append(reply)
                 else:
                     os.write(self.fd, reply)
+
+    def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
+        return (0, REPLIES[op]) if op in REPLIES else (errno.ENOENT if op == LOOKUP else errno.EROFS, b"")
 
     def hang(self) -> None:
         self.is_hanging = True
@@ -79,3 +82,24 @@ class HangFs:
         os.close(self.end)
         os.close(self.fd)  # fails all requests that still wait
         libc.umount2(self.path.encode(), MNT_DETACH)
+
+
+class CaselessFs(HangFs):
+    """It has one empty file, and ignores case, as an SMB share does. The depth of a name is its inode."""
+
+    def __init__(self, path: str, file: str) -> None:
+        self.names = file.encode().split(b"/")
+        super().__init__(path)
+
+    def attributes(self, node: int) -> bytes:
+        return struct.pack("Q52xII20x", node, (stat.S_IFREG if node > len(self.names) else stat.S_IFDIR) | 0o755, 1)
+
+    def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
+        if op == GETATTR:
+            return 0, bytes(16) + self.attributes(node)
+        if op == LOOKUP and data.rstrip(b"\0").lower() == self.names[node - 1].lower():
+            return 0, struct.pack("Q32x", node + 1) + self.attributes(node + 1)
+        if op == READDIR and struct.unpack_from("8xQ", data) == (0,):
+            name = self.names[node - 1]
+            return 0, struct.pack("QQII", node + 1, 1, len(name), 0) + name + bytes(-len(name) % 8)
+        return super().answer(op, node, data)

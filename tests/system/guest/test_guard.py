@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nothing changes, frees or releases a volume behind the back of its guest, also if QEMU takes no image locks."""
+import contextlib
 import os
 import pathlib
 import signal
@@ -10,7 +11,8 @@ import sys
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
-from harness import DaemonTest, main, needs_program, run, wait_until
+from hangfs import CaselessFs
+from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
 from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
 
@@ -31,6 +33,15 @@ class Refusals:
                 r = daemon.pvesm(*words, check=False)
                 self.assertNotEqual(r.rc, 0)
                 self.assertIn(text, r.err)
+
+
+class Spelling(DaemonTest):
+    @needs_root()
+    def test_a_path_in_another_case_names_the_volume(self):
+        with contextlib.closing(CaselessFs(self.tmp + "/share", "VMs/images/100/Web.raw")) as fs:
+            self.d.pvesm("add", "dir", "smb", "--path", fs.path + "/vms", "--content", "images", "--disable", "1")
+            for path in "vms/images/100/Web.raw", "vms/images/100/web.RAW", "VMs/Images/100/WEB.raw":
+                self.assertEqual(self.d.get("/nodes/n1/guests/locate", file=f"{fs.path}/{path}"), "smb:100/Web.raw")
 
 
 class Rollback(DaemonTest):
