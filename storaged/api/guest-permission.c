@@ -2,6 +2,7 @@
 #include "api/guest-permission.h"
 
 #include "access/access.h"
+#include "api/hidden.h"
 #include "api/request.h"
 #include "core/guest/inventory.h"
 
@@ -22,7 +23,7 @@ DEFINE_CLEANUP(Search *, search_free)
 
 static int require(const Request *r, Privileges any, const char *id, struct storaged_error *err)
 {
-        return access_require(r->core, r->user, any, "/vms", access_name_guest(id), err);
+        return access_require(r->core, r->user, any, "/vms", hidden_name_guest(r->core, r->user, id), err);
 }
 
 /* A number is always an id. Any other word may be the name or UUID of a guest with another id. */

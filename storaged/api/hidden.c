@@ -39,21 +39,24 @@ static bool is_hidden_storage(const Request *r, const char *id)
         return id && config_find(r->core->config, id) && access_is_denied(r->core, r->user, "/storage", id);
 }
 
+const char *hidden_name_guest(Core *c, const char *user, const char *id)
+{
+        const char *other = access_name_guest(resident_find_other_id(c, id));
+
+        /* What the other id only inherits from /vms must not undo a right on this one. */
+        if (other && access_is_denied(c, user, "/vms", other) && !access_is_denied(c, user, "/vms", NULL))
+                return other;
+        return access_name_guest(id);
+}
+
 static bool is_hidden_guest(const Request *r, const char *id)
 {
-        return access_is_denied(r->core, r->user, "/vms", access_name_guest(id));
+        return access_is_denied(r->core, r->user, "/vms", hidden_name_guest(r->core, r->user, id));
 }
 
 bool hidden_is_resource(const Request *r, const char *name)
 {
-        char sid[STORAGE_ID_MAX + sizeof("vm:")];
-        const Resident *resident;
-
-        if (!name)
-                return false;
-        (void) snprintf(sid, sizeof(sid), "vm:%s", name);
-        resident = resident_find(r->core, sid);
-        return is_hidden_guest(r, name) || (resident && is_hidden_guest(r, resident->guest.name));
+        return name && is_hidden_guest(r, name);
 }
 
 static bool sees_all_volumes(const Request *r, const char *storage)

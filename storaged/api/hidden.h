@@ -21,3 +21,5 @@ bool hidden_prune(const Request *r, json_object *o);
 bool hidden_is_in_text(const Request *r, const char *text);
 /* Whether NoAccess is on the HA resource vm:`name`, or on its libvirt domain. `name` may be NULL. */
 bool hidden_is_resource(const Request *r, const char *name);
+/* The name below /vms whose ACLs decide on a guest. If HA gives it two ids, NoAccess on either counts. */
+const char *hidden_name_guest(Core *c, const char *user, const char *id);

@@ -2,6 +2,7 @@
 /* Migration of libvirt's guests, with the routes, parameters and privileges of Proxmox VE. */
 #include "access/access.h"
 #include "api/guest-permission.h"
+#include "api/hidden.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "core/migration/command.h"
@@ -11,9 +12,9 @@
 
 #define JOURNAL_MAX (512u << 10)
 
-static int permit_guest(const Request *r, const char *guest, struct storaged_error *err)
+static int permit_guest(Core *c, const char *user, const char *guest, struct storaged_error *err)
 {
-        return access_require(r->core, r->user, PRIV_VM_MIGRATE, "/vms", access_name_guest(guest), err);
+        return access_require(c, user, PRIV_VM_MIGRATE, "/vms", hidden_name_guest(c, user, guest), err);
 }
 
 static int permit_one(const Request *r, struct storaged_error *err)
@@ -27,8 +28,8 @@ static int permit_all(const Request *r, struct storaged_error *err)
         int n = strlist_split(&guests, request_get(r, "vms") ?: "", ",; ");
 
         for (size_t i = 0; n >= 0 && i < guests.n; i++)
-                n = permit_guest(r, guests.items[i], err);
-        return n < 0 || guests.n > 0 ? n : permit_guest(r, NULL, err);
+                n = permit_guest(r->core, r->user, guests.items[i], err);
+        return n < 0 || guests.n > 0 ? n : permit_guest(r->core, r->user, NULL, err);
 }
 
 static MigrationRequest read_request(const Request *r, const char *guest, bool is_online)
@@ -60,7 +61,7 @@ static void migrate_all(Request *r)
         const MigrationRequest request = read_request(r, request_get(r, "vms"), true);
         int64_t n = params_get_int(&r->params, "max-workers", params_get_int(&r->params, "maxworkers", 0));
 
-        migration_start_all(r->core, &request, (unsigned) n, request_on_reply, r);
+        migration_start_all(r->core, &request, (unsigned) n, permit_guest, request_on_reply, r);
 }
 
 static void get_preconditions(Request *r, const char *guest)

@@ -31,6 +31,23 @@ Resident *resident_find(const Core *c, const char *id)
         return c->ha_agent ? strmap_get(&c->ha_agent->by_id, id) : NULL;
 }
 
+const char *resident_find_other_id(const Core *c, const char *guest)
+{
+        const Resident *r;
+
+        if (!c->ha_agent || !guest)
+                return NULL;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                const char *id = str_skip(r->guest.id, "vm:");
+
+                if (str_eq(id, guest))
+                        return r->guest.name;
+                if (id && str_eq(r->guest.name, guest))
+                        return id;
+        }
+        return NULL;
+}
+
 Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource)
 {
         Resident *r = calloc(1, sizeof(*r));

@@ -62,6 +62,8 @@ typedef struct HaAgent {
 HaAgent *ha_agent_get(Core *c);
 /* Borrowed, or NULL. */
 Resident *resident_find(const Core *c, const char *id);
+/* The resource vm:100 with the domain web gives its guest two ids. Returns the other one: borrowed, or NULL. */
+const char *resident_find_other_id(const Core *c, const char *guest);
 Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource);
 void resident_free(HaAgent *a, Resident *r);
 /* Begins the job that looks at it, or takes a step. The agent's duty runs when that has ended. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/migration/command.h"
 
-#include "access/access.h"
 #include "core/config/options.h"
 #include "core/guest/policy.h"
 #include "core/job/task.h"
@@ -16,6 +15,7 @@ typedef struct Command {
         MigrationRequest request; /* its texts are in `texts` */
         StrList texts;
         unsigned max_workers;
+        migration_permit_fn permit;
 } Command;
 
 static void command_free(void *data)
@@ -27,13 +27,13 @@ static void command_free(void *data)
         free(c);
 }
 
-static Command *command_new(const MigrationRequest *request, unsigned max_workers)
+static Command *command_new(const MigrationRequest *request, unsigned max_workers, migration_permit_fn permit)
 {
         Command *c = calloc(1, sizeof(*c));
 
         if (!c)
                 return NULL;
-        *c = (Command) { .request = *request, .max_workers = max_workers };
+        *c = (Command) { .request = *request, .max_workers = max_workers, .permit = permit };
         const char **texts[] = { &c->request.guest, &c->request.target, &c->request.type, &c->request.network,
                                  &c->request.user };
         for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
@@ -49,8 +49,8 @@ static Command *command_new(const MigrationRequest *request, unsigned max_worker
 }
 
 /* What is wrong with the request itself is refused without a task. */
-static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsigned max_workers, reply_fn fn,
-                  void *userdata)
+static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsigned max_workers,
+                  migration_permit_fn permit, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         int r = migration_check_target(c, request->target, &err)
@@ -59,7 +59,7 @@ static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsign
         spec.has_task = true;
         spec.user = request->user;
         spec.free_data = command_free;
-        if (r >= 0 && !(spec.data = command_new(request, max_workers)))
+        if (r >= 0 && !(spec.data = command_new(request, max_workers, permit)))
                 r = error_oom(&err);
         if (r < 0)
                 fn(userdata, NULL, &err);
@@ -94,7 +94,8 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
 
 void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata)
 {
-        start(c, (JobSpec) { .name = "qmigrate", .id = request->guest, .run = migrate_one }, request, 0, fn, userdata);
+        start(c, (JobSpec) { .name = "qmigrate", .id = request->guest, .run = migrate_one }, request, 0, NULL, fn,
+              userdata);
 }
 
 /* --- all of them */
@@ -113,8 +114,9 @@ static bool is_named(const StrList *names, const Guest *g)
 }
 
 /* A row for each guest that is meant. Without a list, these are the guests that the user may migrate. */
-static int choose_guests(Job *j, const char *list, const char *user, json_object *rows, struct storaged_error *err)
+static int choose_guests(Job *j, const Command *c, json_object *rows, struct storaged_error *err)
 {
+        const char *list = c->request.guest;
         const InventoryQuery q = { .depth = INVENTORY_ALL };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -134,8 +136,7 @@ static int choose_guests(Job *j, const char *list, const char *user, json_object
         INVENTORY_EACH (g, &guests) {
                 if (list && !is_named(&names, g))
                         continue;
-                r = access_require(job_get_core(j), user, PRIV_VM_MIGRATE, "/vms", access_name_guest(g->id),
-                                   list ? err : NULL);
+                r = c->permit(job_get_core(j), c->request.user, g->id, list ? err : NULL);
                 if (r < 0 && list)
                         return r;
                 if (r >= 0 && json_add_string(json_push_object(rows), "guest", g->id) < 0)
@@ -225,7 +226,7 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
 
         c->max_workers = c->max_workers ?: (unsigned) json_get_uint(options, "max_workers", 1) ?: 1;
         if (r >= 0)
-                r = choose_guests(j, c->request.guest, c->request.user, b.rows, err);
+                r = choose_guests(j, c, b.rows, err);
         if (r >= 0)
                 r = run_batch(j, c, &b, err);
         if (r < 0) {
@@ -238,7 +239,9 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
         return 0;
 }
 
-void migration_start_all(Core *c, const MigrationRequest *request, unsigned max_workers, reply_fn fn, void *userdata)
+void migration_start_all(Core *c, const MigrationRequest *request, unsigned max_workers, migration_permit_fn permit,
+                         reply_fn fn, void *userdata)
 {
-        start(c, (JobSpec) { .name = "migrateall", .id = "", .run = migrate_all }, request, max_workers, fn, userdata);
+        start(c, (JobSpec) { .name = "migrateall", .id = "", .run = migrate_all }, request, max_workers, permit, fn,
+              userdata);
 }

@@ -116,6 +116,9 @@ class Content(AccessTest):
                 self.assertEqual(set(re.findall(r"vm:\w+", str(client.get("/cluster/ha/status/" + url)))), {"vm:wiki"})
             for sid in "100", "vm:100":
                 self.refused(client.request("PUT", "/cluster/ha/resources/" + sid, {"state": "stopped"}), 403)
+            for guest in "100", "books":
+                self.refused(client.request("POST", f"/nodes/n1/qemu/{guest}/migrate", {"target": "n2"}), 403)
+                self.refused(client.request("POST", "/nodes/n1/migrateall", {"target": "n2", "vms": guest}), 403)
 
     def test_a_guest_follows_only_with_a_privilege_on_it(self):
         disk, guests = self.d.alloc("own"), Path(self.root, "etc/pve/nodes/n1/qemu-server")
