@@ -278,6 +278,8 @@ class LibvirtGuest(Guest):
 
     def attach(self, letter, volume):
         self.virsh("attach-device", f"{self.w.put(f'vd{letter}.xml', self.disk(letter, volume))} --persistent")
+        if self.nodes:  # libvirt has no hook for this, so the lease comes a moment later. If it doesn't, the checks will tell.
+            self.w.peek(self.home, f"timeout 30 sh -c 'until ls /etc/pve/priv/storaged/leases/*/*{Path(volume).name}; do sleep 0.2; done'")
 
     def detach(self, letter):
         self.virsh("detach-disk", f"vd{letter} --config")
