@@ -85,11 +85,6 @@ static int walk_beneath(int root_fd, const char *path, int flags, uint32_t mode)
         return fd < 0 ? -errno : fd;
 }
 
-int tree_local_root_fd(Tree *t)
-{
-        return local(t)->root_fd;
-}
-
 int tree_local_base(Tree *t, const char **path)
 {
         const LocalTree *l = local(t);

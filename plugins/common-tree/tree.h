@@ -142,8 +142,6 @@ int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret);
  */
 int tree_local_refresh(Tree *t, const char *path);
 TreeSpace tree_local_space_of(const struct statvfs *v);
-/* The descriptor of the root, borrowed. */
-int tree_local_root_fd(Tree *t);
 /* openat2(2) below the root, without following links; a new descriptor or -errno. */
 int tree_local_openat(Tree *t, const char *path, int flags, uint32_t mode);
 /*

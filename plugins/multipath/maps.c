@@ -143,14 +143,6 @@ void map_list_deinit(MapList *l)
         *l = MAP_LIST_INIT;
 }
 
-const Map *map_list_find(const MapList *l, const char *wwid)
-{
-        for (size_t i = 0; i < l->n; i++)
-                if (strcmp(l->maps[i].wwid, wwid) == 0)
-                        return &l->maps[i];
-        return NULL;
-}
-
 const MapPath *map_list_find_path(const MapList *l, const char *dev, const Map **ret_map)
 {
         for (size_t i = 0; i < l->n; i++)

@@ -32,7 +32,6 @@ typedef struct MapList {
 void map_list_deinit(MapList *l);
 /* -EINVAL: not a valid answer of multipathd. *ret is unchanged on failure. */
 int map_list_parse(const char *text, size_t len, MapList *ret);
-const Map *map_list_find(const MapList *l, const char *wwid);
 /* The path with that device, and its map; or NULL. */
 const MapPath *map_list_find_path(const MapList *l, const char *dev, const Map **ret_map);
 /* True if the path can be used for I/O. */

@@ -174,14 +174,6 @@ void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows)
                 request_reply_written(r, &b);
 }
 
-void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err)
-{
-        if (err || !reply)
-                request_on_reply(userdata, reply, err);
-        else
-                request_reply_filtered(userdata, reply, shows_storage);
-}
-
 void request_on_volumes(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         if (err || !reply || sees_all_volumes(userdata))

@@ -30,5 +30,4 @@ void rows_keep(const Request *r, json_object *rows, shows_fn shows);
 void request_reply_filtered(Request *r, const Reply *reply, shows_fn shows);
 
 /* Like request_on_reply(). */
-void request_on_storages(void *userdata, const Reply *reply, const struct storaged_error *err);
 void request_on_volumes(void *userdata, const Reply *reply, const struct storaged_error *err);

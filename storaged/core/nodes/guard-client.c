@@ -138,11 +138,6 @@ int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, str
         }
 }
 
-int job_guard_ping(Job *j, struct storaged_error *err)
-{
-        return job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_PING }, -EBADF, NULL, err);
-}
-
 int job_guard_set_fenceable(Job *j, bool can_be_fenced, struct storaged_error *err)
 {
         return job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_SET_FENCEABLE, .can_be_fenced = can_be_fenced },

@@ -12,7 +12,6 @@
 int guard_watch(Core *c, const Duty *d, sd_event_source **ret, struct storaged_error *err);
 /* `fd` is borrowed, or -EBADF; `ret` may be NULL. To arm the watchdog, use core/fencing/guard-watchdog.h. */
 int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, struct storaged_error *err);
-int job_guard_ping(Job *j, struct storaged_error *err);
 
 /* HaGuardFacts.can_be_fenced; false after a boot. Clear it before a volume on another storage is activated. */
 int job_guard_set_fenceable(Job *j, bool can_be_fenced, struct storaged_error *err);
