@@ -172,25 +172,6 @@ static bool is_storages_own(const char *image, const char *backing)
                str_skip(below, "base-");
 }
 
-/* Opening a file makes an NFS client ask the server for its times. 0: not known. */
-static uint64_t read_modified_ns(const char *path)
-{
-        struct stat st;
-        AUTO(closep) int fd = stat(path, &st) < 0 || !S_ISREG(st.st_mode) ? -EBADF : open_image(path, &st);
-
-        return fd < 0 || fstat(fd, &st) < 0 ? 0
-                                            : (uint64_t) st.st_mtim.tv_sec * 1000000000 + (uint64_t) st.st_mtim.tv_nsec;
-}
-
-/* Compares it with the file of that name beside it: any other directory may hang. */
-static bool is_newer(const char *image, const char *below)
-{
-        AUTO(freep) char *beside = resolve(image, volid_get_file_name(below));
-        uint64_t modified = beside ? read_modified_ns(beside) : 0;
-
-        return modified > 0 && read_modified_ns(image) > modified;
-}
-
 static int add_overlay(const char *image, const char *role, const char *name, json_object *rows)
 {
         AUTO(freep) char *path = resolve(image, name);
@@ -200,8 +181,6 @@ static int add_overlay(const char *image, const char *role, const char *name, js
         if (path && !json_is_utf8(path, strlen(path)))
                 return 0;
         row = path ? json_push_object(rows) : NULL;
-        if (json_add_bool01(row, "written", str_eq(role, "backing") && is_newer(image, name)) < 0)
-                return -ENOMEM;
         return json_add_string(row, "role", role) ?: json_add_string(row, "path", path)
                 ?: json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
 }

@@ -11,7 +11,6 @@
 int layers_find(json_object *places, json_object *disks, json_object **ret);
 /*
  * Reads the header of every file below a directory of images, and returns a need for each file that one of them is
- * built on: [{"key": the image's path, "role", "path", "written": the image was written after that file}]. The
- * storage's own snapshots and linked clones are left out.
+ * built on: [{"key": the image's path, "role", "path"}]. The storage's own snapshots and linked clones are left out.
  */
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);

@@ -361,8 +361,11 @@ def autostart(w, step, hold):
 def overlay(w, step, hold):
     """The first half of the usual backup script."""
     below = w.guest.volumes
-    w.guest.virsh("snapshot-create-as", f"nightly{next(w.numbers)} --disk-only --atomic --no-metadata")
+    name = f"nightly{next(w.numbers)}"
+    w.guest.virsh("snapshot-create-as", f"{name} --disk-only --atomic --no-metadata")
     w.overlays = dict(below)
+    if w.guest.has_ha and not w.sick:  # otherwise the result of a power cut would depend on the timing
+        w.peek(w.guest.home, f"timeout 60 sh -c 'until grep -q {name} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
     if not w.held and not w.cures.keys() - {"storaged"}:  # else a guard may have paused it
         checks.guest_writes(w, w.guest)
 

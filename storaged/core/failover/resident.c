@@ -314,15 +314,6 @@ static bool is_image_locked(const struct storaged_error *why)
                strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
 }
 
-/* A guest that has ended in order has released its disks, and its node has published its definition. */
-static int catch_up(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
-{
-        enum ha_disks_place place = HA_DISKS_FREE;
-        int n = resident_is_domain(r) ? job_ha_disks_locate(j, volumes, &place, err) : 0;
-
-        return place == HA_DISKS_ELSEWHERE ? job_definition_catch_up(j, r->guest.name, err) : n;
-}
-
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
@@ -330,8 +321,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return HA_OUTCOME_FAILED;
-        if (catch_up(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
-            job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+        if (job_ha_disks_take(j, &volumes, &active, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
+            job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
         /* It starts without these, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)

@@ -7,7 +7,6 @@
 
 #include <ctype.h>
 
-#include "core/guest/overlays.h"
 #include "core/guest/places.h"
 #include "core/guest/switch.h"
 #include "core/guest/volumes.h"
@@ -199,57 +198,4 @@ int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 void definition_forget(const Core *c, const char *id)
 {
         (void) record_remove(&c->paths, RECORD_HA_SYNCED, id, NULL, NULL); /* it only costs a little space */
-}
-
-/* --- overlays that the copy lacks */
-
-/* *ret is the path of the overlay that was written after the file with this id, or NULL. Borrowed. */
-static int find_newer(const Inventory *v, const char *volid, const char **ret, struct storaged_error *err)
-{
-        *ret = NULL;
-        VEC_EACH (n, &v->overlays) {
-                if (!n->is_written || !need_has_id(n, volid))
-                        continue;
-                if (*ret || !file_has_same_stem(volid_get_file_name(n->slot), volid_get_file_name(volid)) ||
-                    str_ends_with(n->slot, ".qcow2"))
-                        return error_set(err, -ESTALE,
-                                         "the overlay %s has newer data than '%s': if the guest wrote it, merge it "
-                                         "with `qemu-img commit`; then remove it",
-                                         n->slot, volid);
-                *ret = n->slot;
-        }
-        return 0;
-}
-
-static int catch_up_disk(Job *j, const Guest *g, const Need *disk, struct storaged_error *err)
-{
-        const int n_dir = (int) (volid_get_file_name(disk->volid) - disk->volid);
-        GuestSwitch pair = { .from = disk->volid, .to = disk->volid, .format = "qcow2" };
-        AUTO(inventory_deinit) Inventory v = { 0 };
-        AUTO(freep) char *top = NULL;
-        const char *newer = NULL;
-        int r = job_find_overlays_beside(j, disk->volid, &v, err);
-
-        while (r >= 0 && (r = find_newer(&v, pair.to, &newer, err)) >= 0 && newer) {
-                free(TAKE(top));
-                if (str_printf(&top, "%.*s%s", n_dir, disk->volid, volid_get_file_name(newer)) < 0)
-                        return error_oom(err);
-                pair.to = top;
-                pair.to_path = newer;
-        }
-        if (r < 0 || !top)
-                return r;
-        job_log(j, "disk %s continues on the overlay %s, which has its newest data", disk->slot, pair.to_path);
-        return job_guest_switch(j, g, &pair, 1, err);
-}
-
-int job_definition_catch_up(Job *j, const char *name, struct storaged_error *err)
-{
-        AUTO(portable_deinit) Portable p = { 0 };
-        int r = job_portable_read(j, name, &p, err);
-
-        GUEST_EACH_NEED (n, &p.guest)
-                if (r >= 0 && n->is_drive && need_get_lease(&p.guest, n) == NEED_LEASE_TAKE)
-                        r = catch_up_disk(j, &p.guest, n, err);
-        return r;
 }

@@ -30,8 +30,3 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
 /* This node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);
-/*
- * Its last node may have died before it published an external snapshot. Gives the definition the overlays that were
- * written after its disks. -ESTALE: such an overlay is not certain to be the guest's.
- */
-int job_definition_catch_up(Job *j, const char *name, struct storaged_error *err);
