@@ -195,14 +195,12 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
-/* Whether the node's records stand in for its answer. Moves and renames must reach every guest. */
+/* Whether the node's records stand in for its answer. An online node may run guests that are in no record. */
 static bool do_records_count(const InventoryQuery *q, const Member *m, int error)
 {
         bool lacks_route = error == -ENOENT || error == -ENOSYS || error == -EOPNOTSUPP;
-        bool is_unreachable = error == -EHOSTDOWN || error == -ETIMEDOUT;
 
-        return !m || !m->is_online || q->trusts_configs || lacks_route ||
-               (is_unreachable && q->depth == INVENTORY_VISIBLE && q->volid);
+        return !m || !m->is_online || q->trusts_configs || lacks_route;
 }
 
 /* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */

@@ -71,9 +71,9 @@ int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
- * The guests of all nodes that the query selects. It fails if one of them is online and does not answer, except with
- * INVENTORY_VISIBLE for a `volid`. Of a node that is silent, too old or no member, it has the <vmid>.conf files and
- * what definitions.h knows, as guests that are is_unasked.
+ * The guests of all nodes that the query selects. It fails if one of them is online and does not answer. Of a node that
+ * is offline, too old or no member, it has the <vmid>.conf files and what definitions.h knows, as guests that are
+ * is_unasked.
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /* All guests of the nodes that answer. */

@@ -475,13 +475,11 @@ class Cluster(Refusals, ClusterTest):
         self.n1.pvesm("activate", self.volid)
         self.n1.pvesm("rollback", self.volid, "before")
 
-    def test_the_records_of_a_silent_node_count(self):
+    def test_a_node_that_cannot_be_asked_means_no(self):
         other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n3")
         self.n3.stop()
-        self.all_refused(self.n1, [("rename", other, "--vmid", "300")], "can't list the guests of node n3")
-        self.all_refused(self.n1, [("free", self.volid)], "guest 100 (virtio0) on node n3, which can't be asked")
-        self.n1.pvesm("free", self.n1.alloc("pool", 104))
+        self.all_refused(self.n1, [("free", other), ("free", self.volid)], "can't list the guests of node n3")
         os.makedirs(self.shared + "/priv/storaged/managed")
         pathlib.Path(self.shared, "priv/storaged/managed/pool").touch()
         self.n1.delete(self.n1.at("pool", "/content/" + state), reclaim=1, sync=1)  # as Proxmox VE does
