@@ -4,6 +4,8 @@
 
 #include <fnmatch.h>
 
+#include "base/parse.h"
+
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define WORD LETTERS "0123456789.-_"
 #define USER_CHARACTERS_MAX 64
@@ -35,6 +37,10 @@ bool pool_id_is_valid(const char *id)
 
 bool guest_id_is_valid(const char *id)
 {
+        uint32_t vmid;
+
+        if (!id[strspn(id, "0123456789")] && parse_vmid(id, strlen(id), &vmid) < 0) /* 0100 would match no guest */
+                return false;
         return group_id_is_valid(id) && strlen("/vms/") + strlen(id) < ACL_PATH_MAX;
 }
 
