@@ -179,6 +179,8 @@ int work_of_move(json_object *record, Work w, WorkList *list)
 /* The journal says more, and comes first. The marks remain if its node is gone. */
 int work_of_mark(json_object *record, Work w, WorkList *list)
 {
+        AUTO(freep) char *resume = NULL;
+
         w.object = TEXT(record, "from");
         w.node = TEXT(record, "node");
         w.step = TEXT(record, "state");
@@ -186,6 +188,9 @@ int work_of_mark(json_object *record, Work w, WorkList *list)
         w.state = WORK_UNKNOWN;
         w.undo = "pvesm unmark {name}";
         if (str_eq(w.step, "rolling-back")) {
+                if (str_printf(&resume, "pvesm snapshot rollback {name} %s", TEXT(record, "id")) < 0)
+                        return -ENOMEM;
+                w.resume = resume;
                 w.kind = "snapshot";
                 w.state = WORK_STOPPED;
         }

@@ -238,7 +238,6 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         if (r < 0 && !is_cut_off(r) && !(r == -ETIMEDOUT && shares_its_lock(v)))
                 return r;
         may_be_in_use = r < 0 || lease_is_held(&v->records->lease) || v->records->is_shared_disk;
-        v->is_hold_enough = !may_be_in_use && (v->records->is_local || volume_locks_are_agreed(v->core));
         r = has_files(v) && !json_get(v->args, "snapshot") ? get_ctime(j, v, &v->source_ctime, err) : 0;
         if (r < 0 || !may_be_in_use)
                 return r;
@@ -252,7 +251,7 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
 int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
-        int r = v->failure.code == 0 && !v->is_hold_enough ? check_ctime(j, v, err) : 0;
+        int r = v->failure.code == 0 ? check_ctime(j, v, err) : 0;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int finished = job_hold_finish(j, v->hold, &why);
 

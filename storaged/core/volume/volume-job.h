@@ -87,7 +87,6 @@ struct VolumeJob {
         bool is_stopped;        /* its task */
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
         VolumeHold *hold;
-        bool is_hold_enough;           /* with OP_READS: nothing can write without making it void */
         int64_t source_ctime;          /* with OP_READS: what it must still be at the end; or 0 */
         int stream_fd;                 /* the worker's end of a stream from or to another node; or -EBADF */
         char *body;                    /* the worker's answer, kept during the last step */

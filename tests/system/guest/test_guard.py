@@ -81,7 +81,7 @@ class Rollback(DaemonTest):
         self.d.stop()
         self.start_daemon()
         self.cli_refused(self.d.pvesm("activate", self.volids[1], check=False), 255, "has not finished")
-        self.assertIn("rolling-back", self.d.pvesm("work", "list").out)
+        self.assertIn(f"pvesm snapshot rollback {self.volids[1]} before", self.d.pvesm("work", "list").out)
         self.d.pvesm(*command)
         self.on_both("-r", "-c", "read -P 0 0 64k")
         for volid in self.volids:

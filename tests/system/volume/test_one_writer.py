@@ -160,10 +160,12 @@ class OneWriter(ClusterfsTest):
         with self.subTest("an active volume is copied if nothing writes to it"):
             n2.d.pvesm("activate", self.volid)
             self.assertEqual(self.finish_copy(self.begin_copy()), "OK")
+            n2.d.pvesm("deactivate", self.volid)
+
+        with self.subTest("a writer without a lease is noticed"):
             upid, before = self.begin_copy(), int(os.stat(path).st_ctime)
             wait_until(lambda: os.utime(path) or int(os.stat(path).st_ctime) > before, "the file has changed")
             self.assertIn("was activated or changed", self.finish_copy(upid))
-            n2.d.pvesm("deactivate", self.volid)
 
         with self.subTest("a crash leaves no hold"):
             self.begin_copy()

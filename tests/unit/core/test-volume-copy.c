@@ -36,6 +36,14 @@ void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *user
                 __real_volume_call(c, call, fn, userdata);
 }
 
+/* system/volume/test_one_writer.py has the hold, which takes several nodes. */
+int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err);
+int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        (void) j, (void) request, (void) ret, (void) err;
+        return 0;
+}
+
 static enum job_stop note_stop(void *data, bool is_end)
 {
         *(bool *) data = true;
@@ -146,7 +154,7 @@ static void check_left(Core *c)
         AUTO_JSON *locks = cluster_locks_to_json(c->locks);
 
         assert_int_equal(json_object_array_length(locks), 0);
-        assert_null(c->uses);
+        assert_null(c->holds);
 }
 
 static void run(const char *calls, const char *text)
