@@ -35,7 +35,7 @@ typedef struct Change {
         Guest guest;
         bool is_cut_short; /* the guest has ended, or has lost a disk */
         bool is_inherited; /* from an earlier storaged */
-        ClusterLock *lock; /* of the storage, for the next call to it; or NULL */
+        ClusterLock *lock; /* of the volume, for the next call to it; or NULL */
 } Change;
 
 #define CHANGE_EACH_DISK(d, c) for (ChangeDisk *d = (c)->disks.items; d && d < (c)->disks.items + (c)->disks.n; d++)

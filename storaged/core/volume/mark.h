@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A mark says that a volume is part of a move, or was left behind by one. It is kept like the volume's lease, so all
- * nodes that can reach the volume see it, and it keeps them from using a copy that is not the live one.
+ * A mark says that a volume is part of a move or of a guest's rollback, or was left behind by a move. It is kept like
+ * the volume's lease, so all nodes that can reach the volume see it, and it keeps them from using a copy that is not
+ * the live one.
  */
 #include "core/job/record.h"
 #include "core/volume/lease.h"
