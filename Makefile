@@ -70,10 +70,10 @@ all: $(B)/storaged $(B)/storaged-worker $(B)/pvesm $(PLUGINS:%=$(B)/plugins/%.so
 include $(wildcard plugins/*/plugin.mk)
 -include $(wildcard tests/*.mk docs/*.mk)
 -include clusterfs/clusterfs.mk
-include storaged/guest/guest.mk
+include storaged/helpers/guest/guest.mk
 include udev/udev.mk
 include pve/pve.mk
-include storaged/notify/notify.mk
+include storaged/helpers/notify/notify.mk
 include dist/release.mk
 include web/web.mk
 
@@ -135,16 +135,16 @@ $(B)/storaged-login: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/access/veri
 	$(link) $^ -lcrypt -lpam -lldap -llber $(LIBS_WORKER)
 
 all: $(B)/storaged-fetch
-$(B)/storaged-fetch: $(B)/obj/storaged/fetch/main.o $(B)/libstoraged.a
+$(B)/storaged-fetch: $(B)/obj/storaged/helpers/fetch/main.o $(B)/libstoraged.a
 	$(link) $^ -lcurl-gnutls -lsystemd $(LIBS_COMMON)
 
 all: $(B)/storaged-guard
-$(B)/storaged-guard: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/guard/*.c)) $(B)/libstoraged.a
+$(B)/storaged-guard: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/guard/*.c)) $(B)/libstoraged.a
 	$(link) $^ -lsystemd $(LIBS_COROSYNC) $(LIBS_COMMON)
 
 all: $(B)/storaged-ovf
-$(B)/obj/storaged/ovf/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
-$(B)/storaged-ovf: $(B)/obj/storaged/ovf/main.o $(B)/libstoraged.a
+$(B)/obj/storaged/helpers/ovf/%.o: CPPFLAGS_OURS += $(shell $(PKG) --cflags libxml-2.0)
+$(B)/storaged-ovf: $(B)/obj/storaged/helpers/ovf/main.o $(B)/libstoraged.a
 	$(link) $^ -lxml2 $(LIBS_COMMON)
 
 $(B)/pvesm: $(CLI_OBJ) $(B)/libstoraged.a

@@ -41,7 +41,7 @@ ASSEMBLED = {
 # Their errors never reach a page.
 UNSEEN = re.compile("|".join((
     r"plugins/example/|host/worker/plugin\.c",  # for the authors of plugins
-    r"storaged/(main\.c|core/daemon\.c|guard/)",  # the start of a daemon
+    r"storaged/(main\.c|core/daemon\.c|helpers/guard/)",  # the start of a daemon
     r"storaged/api/(http/|[\w-]+\.c)",  # malformed requests
     r"access/login/(attempt|auth\w*)\.c",  # why a login was refused is only logged
     r"core/(backup/|members/qdevice|pve/(claim|loan))",  # routes without a page

@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: GPL-2.0-or-later */
-#pragma once
-/* The operations of guest/stack.h for libvirt. */
-#include "guest/libvirt/domain.h"
-
-int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
-                        struct storaged_error *err);
-/* Makes the snapshots below a live <disk> read-only, as the hook does at a start. */
-int stack_protect(const xmlNode *disk, struct storaged_error *err);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guard/device.h"
+
+#include <fcntl.h>
+#include <linux/watchdog.h>
+#include <stdbool.h>
+#include <sys/ioctl.h>
+
+#include <storaged/cleanup.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/watchdog-timeout.h"
+
+int device_find(void)
+{
+        return sd_listen_fds(true) == 1 ? SD_LISTEN_FDS_START : -EBADF;
+}
+
+int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, struct storaged_error *err)
+{
+        if (*fd < 0) {
+                *fd = *passed >= 0 ? TAKE_FD(*passed) : open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
+                if (*fd < 0)
+                        return error_set(err, -errno,
+                                         "can't open the watchdog %s: %m; name an unused one in cluster.cfg", path);
+                (void) sd_pid_notify_with_fds(0, false, "FDSTORE=1\nFDNAME=watchdog\nFDPOLL=0", fd, 1);
+        }
+        return watchdog_timeout_set(*fd, path, timeout_s, err);
+}
+
+/* Unlike WDIOC_KEEPALIVE, a write also revokes a 'V' of the previous owner. */
+int device_feed(int fd)
+{
+        return write(fd, "k", 1) < 0 ? -errno : 0;
+}
+
+void device_disarm(int *fd)
+{
+        int option = WDIOS_DISABLECARD;
+
+        if (*fd < 0 || (ioctl(*fd, WDIOC_SETOPTIONS, &option) < 0 && errno == EBUSY))
+                return;
+        if (write(*fd, "V", 1) == 1)
+                device_close(fd);
+}
+
+void device_close(int *fd)
+{
+        if (*fd >= 0)
+                (void) sd_notify(false, "FDSTOREREMOVE=1\nFDNAME=watchdog");
+        closep(fd);
+}

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Carries out the rules of core/ha/guard.h. The time of the last pulse is kept in a file, so a guard that restarts goes
+ * on counting from there. Its files are in memory, and are not synced.
+ */
+#include "helpers/guard/guard.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "helpers/guard/device.h"
+#include "helpers/guard/guests.h"
+
+#define IDLE_USEC (10 * USEC_PER_SEC)
+#define BEAT_USEC (2 * HA_PULSE_INTERVAL_USEC) /* a beat is two messages */
+
+void guard_drop_guest(Guard *g, size_t index)
+{
+        json_struct_deinit(guard_guest_fields, &g->state.guests.items[index]);
+        VEC_REMOVE(&g->state.guests, index);
+}
+
+int guard_save(Guard *g, struct storaged_error *err)
+{
+        AUTO(closep) int fd = openat(g->directory, "state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+        int r = fd < 0 ? -errno : 0;
+        AUTO_JSON *o = NULL;
+        const char *text;
+
+        g->state.timeout_s = g->rules.timeout_s;
+        g->state.is_paused = g->rules.is_paused;
+        g->state.is_condemned = g->rules.is_condemned;
+        o = json_struct_new(guard_state_fields, &g->state);
+        text = o ? json_text(o) : NULL;
+        if (r >= 0)
+                r = text ? fs_write_all(fd, text, strlen(text)) : -ENOMEM;
+        if (r >= 0 && renameat(g->directory, "state.new", g->directory, basename(GUARD_STATE)) < 0)
+                r = -errno;
+        g->is_saved = r >= 0;
+        return r < 0 ? error_set(err, r, "can't write %s" GUARD_STATE ": %s", g->root, strerror(-r)) : 0;
+}
+
+int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL, *name = strdup(device);
+        int r;
+
+        if (!name || str_printf(&path, "%s%s", g->root, device) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = device_arm(&g->device, path, passed, &timeout_s, err);
+        if (r < 0)
+                return r;
+        if (timeout_s != g->rules.timeout_s)
+                log_info("the watchdog %s is armed with %u s", path, timeout_s);
+        g->rules.timeout_s = timeout_s;
+        free(g->state.device);
+        g->state.device = TAKE(name);
+        return 0;
+}
+
+/* NULL, or why it can't be fed. */
+static const char *feed(Guard *g, struct storaged_error *err)
+{
+        int none = -EBADF;
+
+        if (g->device < 0 && g->rules.timeout_s > 0 &&
+            guard_arm(g, g->state.device, g->rules.timeout_s, &none, err) < 0)
+                return err->text;
+        return g->device >= 0 && device_feed(g->device) < 0 ? "the device fails" : NULL;
+}
+
+/* Repeated for as long as the pause lasts, since someone may thaw a guest by hand. */
+static bool freeze_all(const Guard *g)
+{
+        bool are_frozen = true;
+
+        VEC_EACH (guest, &g->state.guests)
+                are_frozen &= guest_freeze(guest) >= 0;
+        return are_frozen;
+}
+
+static const char *explain_hunger(const Guard *g, const HaGuardFacts *f)
+{
+        if (g->rules.is_condemned)
+                return "this node is fenced";
+        if (!g->rules.is_paused)
+                return "this node has no pulse with quorum";
+        return f->are_guests_paused ? "this node has lost the cluster, and uses a storage that can't fence it"
+                                    : "this node has lost the cluster, and a guest can't be frozen";
+}
+
+void guard_act(Guard *g)
+{
+        HaGuardFacts f = { .now_usec = now_usec(), .can_be_fenced = g->state.can_be_fenced };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        bool was_paused = g->rules.is_paused;
+        HaGuardVerdict v = ha_guard_judge(&g->rules, &f);
+        const char *why;
+
+        if (v.must_pause) {
+                f.are_guests_paused = freeze_all(g);
+                v = ha_guard_judge(&g->rules, &f);
+        }
+        for (size_t i = 0; v.must_kill && i < g->state.guests.n; i++)
+                (void) guest_kill(&g->state.guests.items[i]); /* the watchdog makes sure */
+        why = v.may_feed ? feed(g, &err) : explain_hunger(g, &f);
+        if (!g->is_saved || g->rules.is_paused != was_paused || g->rules.timeout_s != g->state.timeout_s)
+                (void) guard_save(g, NULL); /* repeated until it succeeds */
+
+        if (g->rules.is_paused && !was_paused)
+                log_error("this node has lost the cluster: its HA guests are paused");
+        if (why && !g->is_starving)
+                log_warning("the watchdog is not fed: %s", why);
+        if (!why && g->is_starving)
+                log_warning("the watchdog is being fed again");
+        g->is_starving = why != NULL;
+}
+
+static void on_beat(void *userdata, const PulseBeat *beat)
+{
+        Guard *g = userdata;
+
+        if (!beat || !beat->is_quorate)
+                return;
+        /* If this process has stalled, a pause that was due must not be skipped. */
+        if (now_usec() > g->rules.pulse_usec + HA_PULSE_AGE_MAX_USEC)
+                guard_act(g);
+        ha_guard_note_pulse(&g->rules, beat->usec);
+        if (pwrite(g->pulse_file, &g->rules.pulse_usec, sizeof(g->rules.pulse_usec), 0) < 0)
+                log_debug("can't note the pulse: %s", strerror(errno)); /* after a restart, the pause comes early */
+}
+
+static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Guard *g = userdata;
+
+        (void) usec;
+        guard_act(g);
+        if (!g->state.is_in_charge && g->device < 0 && now_usec() > g->wanted_usec + IDLE_USEC) {
+                g->pulse = pulse_free(g->pulse);
+                return sd_event_source_set_enabled(source, SD_EVENT_OFF);
+        }
+        return sd_event_source_set_time(source, now_usec() + HA_PULSE_INTERVAL_USEC);
+}
+
+int guard_wake(Guard *g, struct storaged_error *err)
+{
+        int r = g->timer ? 0 : sd_event_add_time(g->event, &g->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_tick, g);
+
+        g->wanted_usec = now_usec();
+        if (r >= 0)
+                r = sd_event_source_set_enabled(g->timer, SD_EVENT_ON);
+        if (r >= 0 && !g->pulse)
+                r = pulse_new(&g->pulse, g->event, BEAT_USEC, IDLE_USEC, on_beat, g);
+        return r < 0 ? error_set(err, r, "can't send messages through Corosync: %s", strerror(-r)) : 0;
+}
+
+static int open_files(Guard *g, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (str_printf(&path, "%s" GUARD_DIRECTORY, g->root) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        (void) fs_mkdir_p(path, 0700); /* open() reports it */
+        g->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (g->directory < 0)
+                return error_set(err, -errno, "can't open %s: %m", path);
+        if (flock(g->directory, LOCK_EX | LOCK_NB) < 0)
+                return error_set(err, -errno, "another storaged-guard is running in %s", path);
+        g->pulse_file = openat(g->directory, "pulse", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        return g->pulse_file < 0 ? error_set(err, -errno, "can't open %s/pulse: %m", path) : 0;
+}
+
+int guard_open(Guard *g, struct storaged_error *err)
+{
+        uint64_t pulse_usec = 0, now = now_usec();
+        int r = open_files(g, err);
+
+        if (r >= 0)
+                r = guard_state_read(g->root, &g->state, err);
+        if (r < 0)
+                return r;
+        if (g->state.timeout_s > 0 && !g->state.device)
+                return error_set(err, -EBADMSG, "%s" GUARD_STATE " names no watchdog", g->root);
+        if (pread(g->pulse_file, &pulse_usec, sizeof(pulse_usec), 0) != sizeof(pulse_usec) || pulse_usec > now)
+                pulse_usec = 0;
+        g->rules = (HaGuard) { .timeout_s = g->state.timeout_s,
+                               .pulse_usec = pulse_usec,
+                               .steady_usec = pulse_usec, /* nothing is known of gaps before that */
+                               .is_paused = g->state.is_paused,
+                               .is_condemned = g->state.is_condemned };
+        g->is_saved = true;
+        g->device = device_find();
+        if (!g->state.is_in_charge) {
+                device_close(&g->device); /* a hand-over was cut short, and storaged still has it */
+                return 0;
+        }
+        guard_act(g);
+        return guard_wake(g, err);
+}
+
+void guard_close(Guard *g)
+{
+        (void) pulse_free(g->pulse);
+        (void) sd_event_source_disable_unref(g->timer);
+        guard_state_deinit(&g->state);
+        closep(&g->device);
+        closep(&g->pulse_file);
+        closep(&g->directory);
+}

@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A process is known by its id and the time of its start, so a restarted guard finds it again, and no other. */
+#include "helpers/guard/guests.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/pidfd.h>
+
+#include "base/fs.h"
+
+#define START_TIME_FIELD 22
+#define SMALL_FILE_MAX 16384
+
+static int read_start_time(int pid, uint64_t *ret)
+{
+        AUTO(freep) char *text = NULL;
+        char path[32];
+        const char *at;
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+        r = fs_read_file(path, SMALL_FILE_MAX, &text, NULL);
+        if (r < 0)
+                return r == -ENOENT ? -ESRCH : r;
+        at = strrchr(text, ')'); /* ends the second field, which may contain anything */
+        for (int field = 2; at && field < START_TIME_FIELD; field++)
+                at = strchr(at + 1, ' ');
+        if (!at)
+                return -EBADMSG;
+        *ret = strtoull(at, NULL, 10);
+        return 0;
+}
+
+/* A pidfd; -ESRCH if it has ended. */
+static int open_process(const GuardGuest *g)
+{
+        AUTO(closep) int fd = g->pid > 0 ? pidfd_open(g->pid, 0) : -EBADF;
+        uint64_t started = 0;
+        int r;
+
+        if (fd < 0) /* EINVAL, ENOENT: the id is now a thread's */
+                return g->pid <= 0 || errno == EINVAL || errno == ENOENT ? -ESRCH : -errno;
+        r = read_start_time(g->pid, &started);
+        if (r < 0)
+                return r;
+        if (started != g->started || poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, 0) > 0)
+                return -ESRCH;
+        return TAKE_FD(fd);
+}
+
+/*
+ * The kernel gives a process's SIGSTOP to one thread, which then stops the others. If that one waits for a dead
+ * storage, the virtual processors would run on. A thread with a SIGSTOP of its own never returns from the kernel.
+ */
+static int stop_threads(int pid)
+{
+        char path[32];
+        int r = 0;
+        DIR *dir;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d/task", pid);
+        dir = opendir(path);
+        if (!dir)
+                return errno == ENOENT ? 0 : -errno;
+        for (const struct dirent *e; (e = readdir(dir));) {
+                pid_t thread = (pid_t) strtol(e->d_name, NULL, 10);
+
+                if (thread > 0 && tgkill(pid, thread, SIGSTOP) < 0 && errno != ESRCH)
+                        r = -errno;
+        }
+        (void) closedir(dir);
+        return r;
+}
+
+static int signal_process(const GuardGuest *g, int signal)
+{
+        AUTO(closep) int fd = open_process(g);
+
+        if (fd < 0)
+                return fd == -ESRCH ? 0 : fd;
+        if (pidfd_send_signal(fd, signal, NULL, 0) < 0)
+                return errno == ESRCH ? 0 : -errno;
+        return signal == SIGSTOP ? stop_threads(g->pid) : 0;
+}
+
+static const char *get_cgroup_root(void)
+{
+        return access("/sys/fs/cgroup/unified", F_OK) == 0 ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
+}
+
+static const char *get_cgroup_file(const GuardGuest *g, const char *name, char ret[static PATH_MAX])
+{
+        (void) snprintf(ret, PATH_MAX, "%s%s/%s", get_cgroup_root(), g->cgroup, name);
+        return ret;
+}
+
+/* 1: done; 0: there is no such group. */
+static int write_cgroup(const GuardGuest *g, const char *name, const char *digit)
+{
+        char path[PATH_MAX];
+        AUTO(closep) int fd = g->cgroup ? open(get_cgroup_file(g, name, path), O_WRONLY | O_CLOEXEC) : -EBADF;
+
+        if (fd >= 0 && write(fd, digit, 1) == 1)
+                return 1;
+        return !g->cgroup || errno == ENOENT || errno == ENODEV ? 0 : -errno;
+}
+
+static bool is_our_cgroup(const char *cgroup)
+{
+        AUTO(freep) char *text = NULL;
+        const char *ours =
+                fs_read_file("/proc/self/cgroup", SMALL_FILE_MAX, &text, NULL) < 0 ? NULL : strstr(text, "0::/");
+        const char *rest = ours ? str_skip(ours + strlen("0::"), cgroup) : NULL;
+
+        return rest && (*rest == '/' || *rest == '\n');
+}
+
+static int check_cgroup(const GuardGuest *g, struct storaged_error *err)
+{
+        const char *name = g->cgroup;
+        char path[PATH_MAX];
+
+        if (name[0] != '/' || str_ends_with(name, "/") || strstr(name, "/.") || strlen(name) > PATH_MAX / 2)
+                return error_set(err, -EINVAL, "'%s' has no control group of its own: found '%.200s'", g->id, name);
+        if (is_our_cgroup(name))
+                return error_set(err, -EINVAL, "'%s' shares the control group %.200s with storaged-guard", g->id, name);
+        /* Otherwise a group that can't be found would pass for one that has ended. */
+        (void) snprintf(path, sizeof(path), "%s/cgroup.controllers", get_cgroup_root());
+        if (access(path, F_OK) < 0)
+                return error_set(err, -EOPNOTSUPP, "can't freeze '%s': mount cgroup2 at /sys/fs/cgroup", g->id);
+        return 0;
+}
+
+int guest_identify(GuardGuest *g, struct storaged_error *err)
+{
+        int r;
+
+        if (g->cgroup && !g->cgroup[0])
+                free(TAKE(g->cgroup));
+        if (g->pid < 0 || g->pid == 1 || g->pid == getpid())
+                return error_set(err, -EINVAL, "process %d can't be the guest '%s'", g->pid, g->id);
+        r = g->pid > 0 ? read_start_time(g->pid, &g->started) : 0;
+        if (r < 0)
+                return error_set(err, r, "can't find process %d of '%s': %s", g->pid, g->id, strerror(-r));
+        return g->cgroup ? check_cgroup(g, err) : 0;
+}
+
+bool guest_has_process(const GuardGuest *g)
+{
+        AUTO(closep) int fd = open_process(g);
+
+        return fd != -ESRCH;
+}
+
+bool guest_runs(const GuardGuest *g)
+{
+        AUTO(freep) char *text = NULL;
+        char path[PATH_MAX];
+        int r = g->cgroup ? fs_read_file(get_cgroup_file(g, "cgroup.events", path), SMALL_FILE_MAX, &text, NULL)
+                          : -ENOENT;
+
+        return (r < 0 ? r != -ENOENT : !strstr(text, "populated 0")) || guest_has_process(g);
+}
+
+/* A group counts as frozen once that is requested: a task that still waits for I/O freezes before it returns. */
+int guest_freeze(const GuardGuest *g)
+{
+        int group = write_cgroup(g, "cgroup.freeze", "1"), r = signal_process(g, SIGSTOP);
+
+        if (group < 0 || r < 0)
+                return group < 0 ? group : r;
+        return g->is_starting && group == 0 ? -EINPROGRESS : 0;
+}
+
+int guest_thaw(const GuardGuest *g)
+{
+        int group = write_cgroup(g, "cgroup.freeze", "0"), r = signal_process(g, SIGCONT);
+
+        return group < 0 ? group : r;
+}
+
+int guest_kill(const GuardGuest *g)
+{
+        int group = write_cgroup(g, "cgroup.kill", "1"), r = signal_process(g, SIGKILL);
+
+        return group < 0 ? group : r;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* storaged's calls (core/nodes/guard-client.h). Only root can reach the socket. A call is answered once it is saved. */
+#include <sys/socket.h>
+
+#include "base/log.h"
+#include "helpers/guard/device.h"
+#include "helpers/guard/guard.h"
+#include "helpers/guard/guests.h"
+#include "wire/frame.h"
+
+#define TIMEOUT_MAX_S 3600u
+
+static GuardGuest *find(Guard *g, const char *id)
+{
+        VEC_EACH (guest, &g->state.guests)
+                if (str_eq(guest->id, id))
+                        return guest;
+        return NULL;
+}
+
+static void drop_ended(Guard *g)
+{
+        for (size_t i = g->state.guests.n; i-- > 0;) {
+                const GuardGuest *guest = &g->state.guests.items[i];
+
+                if (!guest->is_starting && !guest->cgroup && !guest_has_process(guest))
+                        guard_drop_guest(g, i);
+        }
+}
+
+/* Takes the strings of `guest`. */
+static int put(Guard *g, GuardGuest *guest, struct storaged_error *err)
+{
+        GuardGuest *old = find(g, guest->id);
+
+        if (old) {
+                json_struct_deinit(guard_guest_fields, old);
+                *old = *guest;
+        } else if (VEC_PUSH(&g->state.guests, *guest) < 0) {
+                return error_set(err, -ENOMEM, "out of memory");
+        }
+        *guest = (GuardGuest) { 0 };
+        return 0;
+}
+
+static int refuse_condemned(struct storaged_error *err)
+{
+        return error_set(err, -EPERM, "this node is fenced: reboot it");
+}
+
+static void disarm(Guard *g)
+{
+        if (g->rules.timeout_s > 0)
+                log_info("the watchdog is disarmed");
+        device_disarm(&g->device);
+        g->rules.timeout_s = 0;
+}
+
+static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_error *err)
+{
+        bool is_ours = g->state.is_in_charge;
+        int r = g->rules.is_condemned ? refuse_condemned(err) : guard_wake(g, err);
+        HaGuard trial = g->rules;
+
+        if (r < 0)
+                return r;
+        if (q->timeout_s == 0) {
+                if (g->device < 0)
+                        g->device = TAKE_FD(*passed);
+                disarm(g);
+                g->state.is_in_charge = true;
+                return 0;
+        }
+        if (!q->device || q->timeout_s <= HA_PAUSE_LEAD_S || q->timeout_s > TIMEOUT_MAX_S)
+                return error_set(err, -EINVAL, "can't arm a watchdog without a name, or with %u s", q->timeout_s);
+        if (!ha_guard_resume(&trial, now_usec(), now_usec())) /* arming feeds it */
+                return error_set(err, -EAGAIN, "can't arm the watchdog: this node has no pulse with quorum");
+        if (is_ours && g->device >= 0 && g->state.device && !str_eq(q->device, g->state.device)) {
+                device_disarm(&g->device);
+                if (g->device >= 0)
+                        return error_set(err, -EBUSY, "the watchdog %s can't be stopped: reboot", g->state.device);
+        }
+        is_ours |= *passed < 0;
+        r = guard_arm(g, q->device, q->timeout_s, passed, err);
+        if (r >= 0)
+                g->state.is_in_charge = true;
+        else if (!is_ours)
+                device_close(&g->device); /* storaged keeps it */
+        else if (g->rules.timeout_s == 0)
+                device_disarm(&g->device);
+        return r;
+}
+
+static int retire(Guard *g, struct storaged_error *err)
+{
+        if (g->rules.is_condemned)
+                return refuse_condemned(err);
+        drop_ended(g);
+        if (g->state.guests.n > 0)
+                return error_set(err, -EBUSY, "storaged-guard still has the guest '%s'", g->state.guests.items[0].id);
+        disarm(g);
+        device_close(&g->device); /* storaged opens one that can't be stopped */
+        g->rules.is_paused = true;
+        g->state.is_in_charge = g->state.can_be_fenced = false;
+        return 0;
+}
+
+static int resume(Guard *g, const GuardRequest *q, struct storaged_error *err)
+{
+        bool was_paused = g->rules.is_paused;
+        int r = 0;
+
+        if (g->rules.is_condemned)
+                return refuse_condemned(err);
+        if (!ha_guard_resume(&g->rules, q->asked_usec, now_usec()))
+                return error_set(err, -ESTALE, "this node's pulse has had a gap since it joined");
+        for (size_t i = 0; was_paused && i < g->state.guests.n; i++) {
+                const GuardGuest *guest = &g->state.guests.items[i];
+                int k = guest_thaw(guest);
+
+                if (k < 0)
+                        r = error_set(err, k, "can't thaw '%s': %s", guest->id, strerror(-k));
+        }
+        g->rules.is_paused = r < 0;
+        if (was_paused && r >= 0)
+                log_info("this node has joined the cluster: its HA guests may run");
+        return r;
+}
+
+static int admit(Guard *g, GuardRequest *q, struct storaged_error *err)
+{
+        const GuardGuest *old = find(g, q->guest.id);
+        int r;
+
+        if (g->rules.is_condemned)
+                return refuse_condemned(err);
+        if (!ha_guard_consents(&g->rules, q->asked_usec, now_usec()))
+                return error_set(err, -EPERM, "this node %s: try again when it has quorum",
+                                 g->rules.is_paused ? "has not joined the cluster" : "has no steady pulse");
+        if (!q->guest.id || (old && guest_has_process(old)))
+                return 0;
+        r = guest_identify(&q->guest, err);
+        q->guest.is_starting = true;
+        return r < 0 ? r : put(g, &q->guest, err);
+}
+
+static int name(Guard *g, GuardRequest *q, struct storaged_error *err)
+{
+        int r = q->guest.id ? guest_identify(&q->guest, err) : error_set(err, -EINVAL, "the guest has no id");
+
+        if (r < 0)
+                return r;
+        if (!guest_runs(&q->guest))
+                return error_set(err, -ESRCH, "'%s' has no process", q->guest.id);
+        q->guest.is_starting = false;
+        return put(g, &q->guest, err);
+}
+
+static int forget(Guard *g, const GuardRequest *q, struct storaged_error *err)
+{
+        const GuardGuest *guest = find(g, q->guest.id);
+
+        if (!guest)
+                return 0;
+        if (g->rules.is_paused && guest_runs(guest))
+                return error_set(err, -EBUSY, "'%s' is paused until this node has joined the cluster", guest->id);
+        if (g->rules.is_paused)
+                (void) guest_thaw(guest); /* an empty control group must not freeze the next start */
+        guard_drop_guest(g, (size_t) (guest - g->state.guests.items));
+        return 0;
+}
+
+static int carry_out(Guard *g, GuardRequest *q, int *passed, struct storaged_error *err)
+{
+        switch (q->op) {
+        case GUARD_OP_ARM:
+                return arm(g, q, passed, err);
+        case GUARD_OP_RETIRE:
+                return retire(g, err);
+        case GUARD_OP_SET_FENCEABLE:
+                g->state.can_be_fenced = q->can_be_fenced;
+                return 0;
+        case GUARD_OP_RESUME:
+                return resume(g, q, err);
+        case GUARD_OP_CONDEMN:
+                g->rules.is_condemned = g->rules.is_paused = true;
+                return 0;
+        case GUARD_OP_ADMIT:
+                return admit(g, q, err);
+        case GUARD_OP_NAME:
+                return name(g, q, err);
+        case GUARD_OP_FORGET:
+                return forget(g, q, err);
+        default:
+                return 0;
+        }
+}
+
+static json_object *describe(const Guard *g)
+{
+        json_object *o = json_struct_new(guard_state_fields, &g->state);
+
+        (void) json_add_uint(o, "timeout", g->rules.timeout_s);
+        (void) json_add_bool01(o, "paused", g->rules.is_paused);
+        (void) json_add_bool01(o, "condemned", g->rules.is_condemned);
+        return o;
+}
+
+/* Each save wakes storaged, which may repeat its calls: so only a change is saved. */
+static int handle(Guard *g, json_object *call, int *passed, struct storaged_error *err)
+{
+        AUTO(guard_request_deinit) GuardRequest q = { 0 };
+        AUTO_JSON *before = NULL, *after = NULL;
+        int r = json_struct_read(guard_request_fields, call, &q, err);
+
+        if (r < 0 || q.op == GUARD_OP_PING)
+                return r;
+        guard_act(g); /* a pause may be due */
+        before = describe(g);
+        drop_ended(g);
+        r = carry_out(g, &q, passed, err);
+        after = describe(g);
+        if (!before || !json_object_equal(before, after))
+                g->is_saved = false;
+        guard_act(g);
+        return r < 0 || g->is_saved ? r : guard_save(g, err);
+}
+
+static int on_call(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        AUTO_JSON *call = NULL, *answer = json_object_new_object();
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(closep) int passed = -EBADF;
+        Guard *g = userdata;
+        uint8_t type = 0;
+        int r = guard_receive(fd, &type, &call, &passed);
+
+        if (r == -EAGAIN)
+                return 0;
+        if (r >= 0 && type == FRAME_CALL && !(events & EPOLLHUP)) { /* else the caller has given up */
+                r = handle(g, call, &passed, &err);
+                if (json_add_uint(answer, "timeout", g->rules.timeout_s) >= 0 && json_add_int(answer, "code", r) >= 0 &&
+                    json_add_text(answer, "text", err.text) >= 0) {
+                        const char *text = json_text(answer) ?: "";
+
+                        (void) frame_send(fd, r < 0 ? FRAME_ERROR : FRAME_REPLY, 1, text, strlen(text), -EBADF);
+                }
+        }
+        (void) sd_event_source_disable_unref(source);
+        return 0;
+}
+
+static int add_socket(Guard *g, int *fd, sd_event_io_handler_t fn, bool is_floating)
+{
+        sd_event_source *source = NULL;
+        int r = *fd < 0 ? *fd : sd_event_add_io(g->event, &source, *fd, EPOLLIN, fn, g);
+
+        if (r < 0)
+                return r;
+        (void) sd_event_source_set_io_fd_own(source, true); /* can't fail for a source of this type */
+        (void) TAKE_FD(*fd);
+        (void) sd_event_source_set_priority(source, SD_EVENT_PRIORITY_NORMAL + 1); /* pulses go first */
+        if (is_floating && sd_event_source_set_floating(source, true) >= 0)
+                (void) sd_event_source_unref(source);
+        return 0;
+}
+
+static int on_connection(sd_event_source *source, int listener, uint32_t events, void *userdata)
+{
+        AUTO(closep) int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+        (void) source, (void) events;
+        (void) add_socket(userdata, &fd, on_call, false); /* the caller tries again */
+        return 0;
+}
+
+int guard_serve(Guard *g, struct storaged_error *err)
+{
+        AUTO(closep) int fd = guard_socket_open(g->root, true);
+        int r = add_socket(g, &fd, on_connection, true);
+
+        return r < 0 ? error_set(err, r, "can't listen on %s" GUARD_SOCKET ": %s", g->root, strerror(-r)) : 0;
+}

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Devices are known by their numbers, because a snapshot changes their names. */
+#include "helpers/guest/fill.h"
+
+#include <poll.h>
+
+#include "base/vec.h"
+#include "helpers/guest/qmp.h"
+#include "helpers/guest/stack.h"
+#include "host/guest-process.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+
+/* --- who has them */
+
+typedef struct Users {
+        json_object *devices;
+        size_t index;
+        bool has_any;
+} Users;
+
+static int add_device(void *userdata, const OpenFile *f)
+{
+        char device[GUEST_DEVICE_SIZE];
+        Users *u = userdata;
+
+        if (!str_skip(f->path, "/dev/") || !guest_process_name_device(f->link, device) ||
+            (json_get(u->devices, device) && !f->is_written))
+                return 0;
+        u->has_any = true;
+        return json_add_uint(u->devices, device, u->index);
+}
+
+/* `path` may be NULL. */
+static int add_socket(json_object *row, const char *key, const char *path)
+{
+        AUTO(freep) char *whole = NULL;
+
+        if (path && path[0] != '/' &&
+            str_printf(&whole, "/proc/%d/cwd/%s", (int) json_get_int(row, "pid", 0), path) < 0)
+                return -ENOMEM;
+        return json_add_string(row, key, whole ?: path);
+}
+
+static int add_user(json_object *process, json_object *guests, json_object *devices)
+{
+        static const char *const members[] = { "name", "uuid", "pid", "started", NULL };
+        json_object *monitors = json_get(process, "monitors"), *row;
+        Users u = { devices, json_count_rows(guests) };
+        int r = guest_process_each_file((pid_t) json_get_int(process, "pid", 0), add_device, &u);
+
+        if (r < 0 || !u.has_any)
+                return r;
+        row = json_push_object(guests);
+        r = json_copy_members(row, process, members) ?: add_socket(row, "events", json_get_string(process, "events"));
+        return r
+                       ?: add_socket(row, "qmp",
+                                     json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
+}
+
+int fill_find_users(const char *root, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *processes = json_object_new_array(), *found = json_object_new_object();
+        json_object *guests = json_ensure(found, "guests", json_object_new_array);
+        json_object *devices = json_ensure(found, "devices", json_object_new_object);
+        int r = processes && guests && devices ? guest_process_list_qemu(root, processes) : -ENOMEM;
+
+        JSON_EACH (process, processes)
+                r = r < 0 ? r : add_user(process, guests, devices);
+        if (r < 0)
+                return error_set(err, r, "can't list the running guests: %s", strerror(-r));
+        *ret = TAKE(found);
+        return 0;
+}
+
+/* --- asking */
+
+/* QEMU keeps a status only for a drive whose errors can pause the guest. */
+bool fill_never_pauses(json_object *block)
+{
+        return !json_get(block, "io-status") && !json_get_bool(json_get(block, "inserted"), "ro", false) &&
+               (json_get_string(block, "qdev") ?: "")[0];
+}
+
+/* The statistics of the node that writes to the drive's device: only its offsets are those of the device. */
+static json_object *find_lowest(json_object *all_stats, json_object *block)
+{
+        const char *key = (json_get_string(block, "device") ?: "")[0] ? "device" : "qdev";
+        json_object *node = json_find_row(all_stats, key, json_get_string(block, key) ?: "");
+
+        while (json_get(node, "parent"))
+                node = json_get(node, "parent");
+        return node;
+}
+
+static int add_drive(Qmp *q, json_object *block, json_object *node, json_object *disks, json_object *rows,
+                     struct storaged_error *err)
+{
+        json_object *medium = json_get(block, "inserted"), *row;
+        AUTO_JSON *file = NULL, *args = json_object_new_object();
+        const char *name = json_get_string(node, "node-name"), *path;
+        char device[GUEST_DEVICE_SIZE];
+        uint64_t threshold;
+
+        if (!name || !medium || json_get_bool(medium, "ro", false))
+                return 0;
+        if (qemu_file_parse(json_get_string(medium, "file") ?: "", &file) < 0)
+                return -ENOMEM;
+        path = json_get_string(file, "path") ?: "";
+        /* Any other path may be on a server that hangs. */
+        if (!str_skip(path, "/dev/") || !guest_process_name_device(path, device) || !json_get(disks, device))
+                return 0;
+        threshold = json_get_uint(json_get(disks, device), "threshold", 0);
+        row = json_ensure(rows, device, json_object_new_object);
+        if (json_add_uint(row, "end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)) < 0 ||
+            json_add_bool01(row, "cached",
+                            !json_get_bool(json_get(json_get(block, "inserted"), "cache"), "direct", false)) < 0 ||
+            json_add_bool01(row, "never-pauses", fill_never_pauses(block)) < 0 ||
+            json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
+                return -ENOMEM;
+        return threshold == 0 ? 0 : qmp_call(q, "block-set-write-threshold", args, NULL, err) ?: json_add_string(row, "alert", name);
+}
+
+int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = json_object_new_object(), *status = NULL, *blocks = NULL, *stats = NULL;
+        json_object *rows = json_ensure(answer, "disks", json_object_new_object);
+        const char *socket = json_get_string(guest, "qmp");
+        AUTO(qmp_freep) Qmp *q = NULL;
+        int r = socket ? qmp_new(&q, socket, (pid_t) json_get_int(guest, "pid", 0), err)
+                       : error_set(err, -ENOTSOCK, "it has no QMP socket");
+
+        /* The state first: if it is paused, the offsets include the write that has failed. */
+        r = r ?: qmp_call(q, "query-status", NULL, &status, err);
+        r = r ?: qmp_call(q, "query-block", NULL, &blocks, err);
+        r = r ?: stack_mend_names(q, blocks, err);
+        r = r ?: qmp_call(q, "query-blockstats", NULL, &stats, err);
+        JSON_EACH (block, blocks)
+                r = r ?: add_drive(q, block, find_lowest(stats, block), disks, rows, err);
+        r = r ?: json_add_string(answer, "state", json_get_string(status, "status"));
+        if (r < 0)
+                return guest_process_has_ended(guest, 0) ? error_set(err, -ESRCH, "it is no longer running") : r;
+        *ret = TAKE(answer);
+        return 0;
+}
+
+/* --- listening */
+
+typedef struct Line {
+        char *path;
+        Qmp *qmp; /* NULL: it has ended */
+        bool is_answered;
+} Line;
+
+static VEC(Line) lines;
+
+/* Removes those from `sockets` that have a line. */
+static int update_lines(json_object *sockets)
+{
+        size_t n = 0;
+
+        VEC_EACH (line, &lines) {
+                if (line->qmp && json_get(sockets, line->path)) {
+                        json_object_object_del(sockets, line->path);
+                        lines.items[n++] = *line;
+                } else {
+                        (void) qmp_free(line->qmp);
+                        free(line->path);
+                }
+        }
+        lines.n = n;
+        json_object_object_foreach (sockets, path, pid) {
+                AUTO(freep) char *copy = strdup(path);
+                AUTO(qmp_freep) Qmp *q = NULL;
+
+                if (qmp_new_listener(&q, path, json_object_get_int(pid)) < 0)
+                        continue;
+                if (!copy || VEC_PUSH(&lines, ((Line) { copy, q })) < 0)
+                        return -ENOMEM;
+                (void) TAKE(copy), (void) TAKE(q);
+        }
+        return 0;
+}
+
+static int read_line(Line *line, json_object *events)
+{
+        for (;;) {
+                AUTO_JSON *message = NULL;
+                int r = qmp_take_message(line->qmp, &message);
+                const char *event = json_get_string(message, "event");
+                bool is_threshold = str_eq(event, "BLOCK_WRITE_THRESHOLD");
+                json_object *data = json_get(message, "data"), *row;
+
+                if (r < 0 && r != -ETIMEDOUT)
+                        line->qmp = qmp_free(line->qmp);
+                if (r < 0)
+                        return 0;
+                line->is_answered |= json_get(message, "return") != NULL;
+                if (!is_threshold && !str_eq(event, "STOP"))
+                        continue;
+                row = json_push_object(events);
+                if (json_add_string(row, "source", line->path) < 0 ||
+                    json_add_string(row, "alert", json_get_string(data, "node-name")) < 0 ||
+                    json_add_uint(row, "end",
+                                  json_get_uint(data, "write-threshold", 0) +
+                                          json_get_uint(data, "amount-exceeded", 0)) < 0)
+                        return -ENOMEM;
+        }
+}
+
+int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = json_object_new_object();
+        json_object *events = json_ensure(answer, "events", json_object_new_array);
+        json_object *heard = json_ensure(answer, "heard", json_object_new_object);
+        int r = sockets ? update_lines(sockets) : 0;
+        AUTO(freep) struct pollfd *fds = calloc(lines.n + 1, sizeof(*fds));
+
+        if (r < 0 || !fds)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < lines.n; i++)
+                fds[i] = (struct pollfd) { .fd = qmp_get_fd(lines.items[i].qmp), .events = POLLIN };
+        (void) poll(fds, lines.n, FILL_LISTEN_MS);
+        for (size_t i = 0; r >= 0 && i < lines.n; i++) {
+                Line *line = &lines.items[i];
+
+                r = fds[i].revents ? read_line(line, events) : 0;
+                if (r >= 0 && line->qmp && line->is_answered)
+                        r = json_add_bool01(heard, line->path, true);
+        }
+        if (r >= 0)
+                *ret = TAKE(answer);
+        return r;
+}

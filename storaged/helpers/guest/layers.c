@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A raw image is never taken for anything else: its guest could have written any header into it. */
+#include "helpers/guest/layers.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <sys/fsuid.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "helpers/guest/place.h"
+#include "wire/guest.h"
+#include "wire/image.h"
+#include "wire/json-rows.h"
+
+#define DEPTH_MAX 256 /* ends a chain that is a circle */
+#define SUBDIRECTORIES_MAX 3
+
+static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t got = pread(*(const int *) userdata, buf, n, (off_t) offset);
+
+        return got < 0 ? -errno : got;
+}
+
+static int add_name(void *userdata, const char *name)
+{
+        return strlist_adds(userdata, name);
+}
+
+/* With root_squash, an NFS server may let only QEMU's user read its disks. */
+static int open_image(const char *path, const struct stat *st)
+{
+        const int flags = O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+        int fd = open(path, flags), error = errno;
+
+        if (fd < 0 && error == EACCES) {
+                (void) setfsgid(st->st_gid);
+                (void) setfsuid(st->st_uid);
+                fd = open(path, flags);
+                (void) setfsuid(geteuid());
+                (void) setfsgid(getegid());
+                (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of user has cleared it */
+        }
+        return fd < 0 ? -error : fd;
+}
+
+/* Without a format, QEMU guesses it from the content. Devices are left alone: an open one can't be deactivated. */
+static int read_header(const char *path, const char *format, ImageInfo *ret, StrList *data_files)
+{
+        AUTO(closep) int fd = -EBADF;
+        struct stat st;
+        int r;
+
+        if (str_eq(format, "raw") || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+                return -EINVAL;
+        fd = open_image(path, &st);
+        if (fd < 0)
+                return fd;
+        if (image_qcow2_read(read_at, &fd, ret) >= 0)
+                return ret->data_file[0] ? add_name(data_files, ret->data_file) : 0;
+        r = image_vmdk_read(read_at, &fd, ret);
+        if (r == -EBADMSG) /* a descriptor that was written by hand may lack the usual first line */
+                r = image_probe(read_at, &fd, ret);
+        return r >= 0 && ret->has_extents ? image_vmdk_extents(read_at, &fd, add_name, data_files) : r;
+}
+
+/* A name in a header is relative to the directory of its image, unless it has a protocol. */
+static char *resolve(const char *image, const char *name)
+{
+        AUTO(freep) char *joined = NULL;
+
+        if (name[0] == '/' || name[strcspn(name, ":/")] == ':')
+                return strdup(name);
+        if (str_printf(&joined, "%.*s/%s", (int) (strrchr(image, '/') - image), image, name) < 0)
+                return NULL;
+        return realpath(joined, NULL) ?: TAKE(joined);
+}
+
+static int add_layer(json_object *places, const char *role, const char *name, json_object *layers)
+{
+        json_object *layer;
+
+        if (name && !json_is_utf8(name, strlen(name)))
+                return 0; /* no volume has such a name */
+        layer = json_push_object(layers);
+        if (!name || json_add_string(layer, "role", role) < 0 ||
+            json_add_bool01(layer, "readonly", str_eq(role, "backing")) < 0)
+                return -ENOMEM;
+        return place_describe(places, name, layer);
+}
+
+/* If the volume itself is a symbolic link, its target is a layer. A link elsewhere has been resolved to the volume. */
+static int follow_link(json_object *places, const char *volid, json_object *layers)
+{
+        struct stat st;
+        AUTO(freep) char *path = NULL, *real = NULL;
+        int r = place_name(places, volid, &path);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        if (lstat(path, &st) < 0 || !S_ISLNK(st.st_mode) || !(real = realpath(path, NULL)))
+                return 0;
+        return add_layer(places, "file", real, layers);
+}
+
+static int add_chain(json_object *places, json_object *disk, json_object *layers)
+{
+        const char *volid = json_get_string(disk, "volume"), *given = json_get_string(disk, "path");
+        AUTO(freep) char *path = given ? strdup(given) : NULL;
+        ImageInfo info = { 0 };
+        int r = path || !volid ? 0 : place_name(places, volid, &path);
+
+        if (r < 0 || !path)
+                return r == -ENOMEM ? r : 0;
+        if (volid && json_get_bool(disk, "link", false))
+                r = follow_link(places, volid, layers);
+        if (!json_get_bool(disk, "header", true))
+                return r;
+        for (unsigned i = 0; r >= 0 && i < DEPTH_MAX; i++) {
+                AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+                AUTO(freep) char *image = TAKE(path);
+
+                if (read_header(image, info.backing_format, &info, &data_files) < 0)
+                        break;
+                for (size_t k = 0; r >= 0 && k < data_files.n; k++) {
+                        AUTO(freep) char *data = resolve(image, data_files.items[k]);
+
+                        r = add_layer(places, "data-file", data, layers);
+                }
+                if (r < 0 || !info.backing[0])
+                        break;
+                path = resolve(image, info.backing);
+                r = add_layer(places, "backing", path, layers);
+        }
+        return r;
+}
+
+int layers_find(json_object *places, json_object *disks, json_object **ret)
+{
+        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
+                json_object *layers = json_object_new_array();
+
+                r = layers ? json_push(*ret, layers) : -ENOMEM;
+                if (r >= 0)
+                        r = add_chain(places, json_get_row(disks, i), layers);
+        }
+        return r;
+}
+
+/* --- all images in a directory */
+
+/* The storage takes care of what it has built itself, and knows it by the name in the header. */
+static bool is_storages_own(const char *image, const char *backing)
+{
+        const char *name = strrchr(image, '/') + 1, *below = volid_get_file_name(backing);
+        size_t n_dir = (size_t) (name - image);
+        bool is_beside = below == backing || (below == backing + n_dir && strncmp(image, backing, n_dir) == 0);
+        uint64_t vmid;
+        int end = 0;
+
+        if (!str_ends_with(name, ".qcow2"))
+                return false;
+        if (is_beside && str_skip(below, "snap-"))
+                return str_skip(name, "snap-") || file_is_snapshot_of(below, name);
+        return sscanf(backing, "../%" SCNu64 "/%n", &vmid, &end) == 1 && backing + end == below &&
+               str_skip(below, "base-");
+}
+
+static int add_overlay(const char *image, const char *role, const char *name, json_object *rows)
+{
+        AUTO(freep) char *path = resolve(image, name);
+        char shown[PATH_MAX];
+        json_object *row;
+
+        if (path && !json_is_utf8(path, strlen(path)))
+                return 0;
+        row = path ? json_push_object(rows) : NULL;
+        return json_add_string(row, "role", role) ?: json_add_string(row, "path", path)
+                ?: json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
+}
+
+static int add_image(const char *path, json_object *rows)
+{
+        ImageInfo info = { 0 };
+        AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+        int r = read_header(path, NULL, &info, &data_files);
+
+        if (r < 0)
+                return r == -EIO || r == -ESTALE ? r : 0;
+        for (size_t i = 0; r >= 0 && i < data_files.n; i++)
+                r = add_overlay(path, "data-file", data_files.items[i], rows);
+        if (r >= 0 && info.backing[0] && !is_storages_own(path, info.backing))
+                r = add_overlay(path, "backing", info.backing, rows);
+        return r;
+}
+
+/* Hidden files are the storage's temporary ones. What is in a raw image or a container is up to its guest. */
+static bool is_ignored(const char *name)
+{
+        return name[0] == '.' || str_ends_with(name, ".raw") || str_ends_with(name, ".subvol");
+}
+
+static int add_tree(const char *path, unsigned depth, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = depth > SUBDIRECTORIES_MAX ? -ENOTDIR : fs_list_dir(path, &names);
+
+        if (r == -ENOTDIR)
+                return add_image(path, rows);
+        if (r == -ENOENT || r == -EACCES || r == -ELOOP)
+                return 0;
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *below = NULL;
+
+                if (!is_ignored(names.items[i]))
+                        r = str_printf(&below, "%s/%s", path, names.items[i]);
+                if (r >= 0 && below)
+                        r = add_tree(below, depth + 1, rows);
+        }
+        return r;
+}
+
+int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err)
+{
+        int r = (*ret = json_object_new_array()) ? add_tree(dir, 0, *ret) : -ENOMEM;
+
+        return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/disk-xml.h"
+
+#include <libxml/parser.h>
+
+#include "helpers/guest/libvirt/secret.h"
+#include "helpers/guest/lookup.h"
+#include "helpers/guest/place.h"
+#include "wire/qemu-args.h"
+#include "wire/traits.h"
+
+DEFINE_CLEANUP(virStoragePool *, virStoragePoolFree)
+DEFINE_CLEANUP(virStorageVol *, virStorageVolFree)
+
+xmlNode *xml_next(xmlNode *node, const char *name)
+{
+        while (node && (node->type != XML_ELEMENT_NODE || !str_eq((const char *) node->name, name)))
+                node = node->next;
+        return node;
+}
+
+xmlNode *xml_child(const xmlNode *parent, const char *name)
+{
+        return parent ? xml_next(parent->children, name) : NULL;
+}
+
+const char *xml_get(const xmlNode *node, const char *attribute)
+{
+        const xmlAttr *a = xmlHasProp(node, BAD_CAST attribute);
+
+        return a && a->children ? (const char *) a->children->content : NULL;
+}
+
+char *xml_to_text(xmlDoc *doc)
+{
+        xmlChar *text = NULL;
+        int len;
+
+        xmlDocDumpMemoryEnc(doc, &text, &len, "UTF-8");
+        return (char *) text;
+}
+
+bool xml_set(xmlNode *node, const char *attribute, const char *value)
+{
+        return xmlSetProp(node, BAD_CAST attribute, BAD_CAST value) != NULL;
+}
+
+xmlNode *xml_add(xmlNode *parent, const char *name)
+{
+        return xmlNewChild(parent, NULL, BAD_CAST name, NULL);
+}
+
+void xml_remove(xmlNode *node)
+{
+        xmlUnlinkNode(node);
+        xmlFreeNode(node);
+}
+
+char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
+{
+        AUTO(freep) char *dir = (char *) xmlNodeGetContent(xml_child(xml_child(pool, "target"), "path"));
+        char *path = NULL;
+
+        if (dir)
+                (void) str_printf(&path, "%s/%s", dir, xml_get(source, "volume") ?: "");
+        return path;
+}
+
+/* libvirt knows no volumes of an inactive pool, nor new files. One that is not found is still known by its name. */
+static char *find_unlisted(virStoragePool *pool, const xmlNode *source)
+{
+        AUTO(freep) char *text = virStoragePoolGetXMLDesc(pool, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+        AUTO(freep) char *path = disk_xml_path_in_pool(xmlDocGetRootElement(doc), source);
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        return path && lookup_path(path, &found) >= 0 ? TAKE(path) : NULL;
+}
+
+static char *path_in_pool(virConnect *connection, const xmlNode *source)
+{
+        AUTO(virStoragePoolFreep)
+        virStoragePool *pool = virStoragePoolLookupByName(connection, xml_get(source, "pool"));
+        AUTO(virStorageVolFreep)
+        virStorageVol *volume = pool ? virStorageVolLookupByName(pool, xml_get(source, "volume")) : NULL;
+
+        if (volume)
+                return virStorageVolGetPath(volume);
+        return pool ? find_unlisted(pool, source) : NULL;
+}
+
+int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret)
+{
+        return disk_xml_locate_source(connection, xml_child(disk, "source"), places, ret);
+}
+
+int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret)
+{
+        const char *protocol = xml_get(source, "protocol");
+        AUTO(freep) char *pooled = connection && xml_get(source, "pool") ? path_in_pool(connection, source) : NULL;
+        AUTO(strbuf_deinit) StrBuf name = STRBUF_INIT;
+
+        if (protocol)
+                strbuf_addf(&name, "%s:%s", protocol, xml_get(source, "name") ?: "");
+        else if (pooled)
+                strbuf_addf(&name, "%s%s", pooled[0] == '/' || strchr(pooled, ':') ? "" : "rbd:", pooled);
+        else
+                strbuf_adds(&name, xml_get(source, "file") ?: xml_get(source, "dev") ?: "");
+        if (str_eq(protocol, "rbd")) {
+                strbuf_addf(&name, ":conf=%s:mon_host=", xml_get(xml_child(source, "config"), "file") ?: "");
+                for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
+                        strbuf_addf(&name, "%s;", xml_get(host, "name") ?: "");
+        }
+        return strbuf_error(&name) ?: place_describe(places, name.data ?: "", ret);
+}
+
+/* HOST, HOST:PORT, IPV6 or [IPV6]:PORT. */
+static bool add_host(xmlNode *source, char *address)
+{
+        char *bracket = address[0] == '[' ? strchr(address, ']') : NULL, *port = strchr(bracket ?: address, ':');
+        xmlNode *host = xml_add(source, "host");
+
+        if (port && strchr(port + 1, ':'))
+                port = NULL;
+        if (port)
+                *port++ = '\0';
+        if (bracket)
+                *bracket = '\0';
+        return xml_set(host, "name", bracket ? address + 1 : address) && (!port || xml_set(host, "port", port));
+}
+
+static int set_rbd(virConnect *connection, xmlNode *source, json_object *target, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
+        AUTO(freep) char *usage = NULL;
+        AUTO_JSON *file = NULL;
+        int r = qemu_file_parse(json_get_string(target, "path"), &file);
+        json_object *options = json_get(file, "options");
+        const char *conf = json_get_string(options, "conf"), *keyring = json_get_string(options, "keyring");
+        const char *volid = json_get_string(target, "to") ?: "";
+        xmlNode *auth, *secret;
+
+        if (r < 0 || strlist_split(&hosts, json_get_string(options, "mon_host") ?: "", "; ") < 0 ||
+            !xml_set(source, "protocol", "rbd") ||
+            !xml_set(source, "name", str_skip(json_get_string(file, "path") ?: "", "rbd:")) ||
+            (conf && !xml_set(xml_add(source, "config"), "file", conf)))
+                return -ENOMEM;
+        for (size_t i = 0; i < hosts.n; i++)
+                if (!add_host(source, hosts.items[i]))
+                        return -ENOMEM;
+        if (!keyring)
+                return 0;
+        auth = xml_add(source, "auth");
+        secret = xml_add(auth, "secret");
+        if (str_printf(&usage, "storaged-%.*s", (int) strcspn(volid, ":"), volid) < 0 ||
+            !xml_set(auth, "username", json_get_string(options, "id") ?: "admin") || !xml_set(secret, "type", "ceph") ||
+            !xml_set(secret, "usage", usage))
+                return -ENOMEM;
+        return secret_store_ceph_key(connection, usage, keyring, xml_get(auth, "username"), err);
+}
+
+static bool add_slice(xmlNode *source, json_object *size)
+{
+        xmlNode *slice = xml_add(xml_add(source, "slices"), "slice");
+
+        return xml_set(slice, "type", "storage") && xml_set(slice, "offset", "0") &&
+               xml_set(slice, "size", json_object_get_string(size));
+}
+
+int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err)
+{
+        const char *path = json_get_string(target, "path") ?: "", *format = json_get_string(target, "format");
+        bool is_rbd = str_skip(path, "rbd:"), is_device = path_is_device(path);
+        xmlNode *old = xml_child(disk, "source"), *source = xml_add(disk, "source"), *label;
+        xmlNode *driver = xml_child(disk, "driver") ?: xml_add(disk, "driver");
+
+        if (!is_rbd && !path_is_local(path))
+                return error_set(err, -EOPNOTSUPP, "can't describe '%s' to libvirt: move it to another storage", path);
+        if (!source ||
+            !xml_set(disk, "type",
+                     is_rbd      ? "network"
+                     : is_device ? "block"
+                                 : "file") ||
+            (format && !xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format)) ||
+            (json_get(target, "slice") && !add_slice(source, json_get(target, "slice"))))
+                return -ENOMEM;
+        while (!is_rbd && (label = xml_child(old, "seclabel"))) {
+                xmlUnlinkNode(label);
+                (void) xmlAddChild(source, label);
+        }
+        xml_remove(old);
+        xml_remove(xml_child(disk, "auth"));
+        xml_remove(xml_child(disk, "backingStore")); /* libvirt reads the new chain from the image */
+        if (is_rbd)
+                return set_rbd(connection, source, target, err);
+        return xml_set(source, is_device ? "dev" : "file", path) ? 0 : -ENOMEM;
+}
+
+bool disk_xml_never_pauses(const xmlNode *disk)
+{
+        const char *policy = xml_get(xml_child(disk, "driver"), "error_policy");
+
+        return !xml_child(disk, "readonly") && (str_eq(policy, "report") || str_eq(policy, "ignore"));
+}

@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/domain.h"
+
+#include <libvirt/libvirt-qemu.h>
+#include <libvirt/virterror.h>
+#include <libxml/parser.h>
+
+#include "helpers/guest/libvirt/needs.h"
+#include "helpers/guest/place.h"
+#include "wire/guest.h"
+#include "wire/guestconf.h"
+#include "wire/json-rows.h"
+
+int domain_fail(const char *action, struct storaged_error *err)
+{
+        return error_set(err, virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ? -ESRCH : -EIO, "libvirt can't %s: %s",
+                         action, virGetLastErrorMessage());
+}
+
+int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err)
+{
+        *ret = xmlReadDoc(BAD_CAST xml, NULL, "UTF-8", XML_PARSE_NONET);
+        return *ret ? 0 : error_set(err, -EBADMSG, "libvirt's definition is not valid XML");
+}
+
+int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = virDomainGetXMLDesc(domain, flags);
+
+        return text ? domain_parse(text, ret, err) : domain_fail("read the definition", err);
+}
+
+static const xmlNode *get_slice(const xmlNode *disk)
+{
+        return xml_child(xml_child(xml_child(disk, "source"), "slices"), "slice");
+}
+
+/*
+ * A copy would drop what these elements say. A running guest may have the slice that an earlier move gave it, to hide
+ * what its target was rounded up by; that one is not in its definition, and the plan judges it by its size.
+ */
+static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
+{
+        const xmlNode *slice = get_slice(disk);
+
+        for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
+                if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
+                        return "libvirt encrypts the disk: move it with virsh blockcopy";
+        if (str_eq(xml_get(disk, "device"), "lun") ||
+            (slice && (!is_live || !str_eq(xml_get(slice, "offset"), "0") ||
+                       !str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"))))
+                return "the disk is passed through or sliced: detach it first";
+        return NULL;
+}
+
+/* These keep a copy of the definition, which would still name the old volume. */
+static const char *why_domain_is_pinned(virDomain *domain)
+{
+        if (virDomainHasManagedSaveImage(domain, 0) > 0)
+                return GUEST_SAVED;
+        return virDomainSnapshotNum(domain, 0) > 0 ? "libvirt's snapshots refer to the volume: delete them first"
+                                                   : NULL;
+}
+
+/* Before 9.1, a mirror unmaps zeroes even on a disk that ignores discards. */
+static bool can_unmap(virConnect *connection, const xmlNode *driver)
+{
+        unsigned long version = 0;
+
+        return str_eq(xml_get(driver, "discard"), "unmap") ||
+               (connection && virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
+}
+
+static int describe_disk(virConnect *connection, const xmlNode *node, bool is_live, json_object *places,
+                         json_object *disk)
+{
+        const xmlNode *mirror = xml_child(node, "mirror"), *driver = xml_child(node, "driver");
+        const char *seen = xml_get(get_slice(node), "size");
+        json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
+
+        if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
+            json_add_string(disk, "format", xml_get(driver, "type")) < 0 ||
+            json_add_bool01(disk, "unmaps", is_live && can_unmap(connection, driver)) < 0 ||
+            json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
+            (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
+            (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
+            (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
+            json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
+            json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
+            json_add_bool01(disk, "cdrom", str_eq(xml_get(node, "device"), "cdrom")) < 0 ||
+            json_add_string(disk, "pinned", why_disk_is_pinned(node, is_live)) < 0)
+                return -ENOMEM;
+        if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
+                       disk_xml_locate(connection, mirror, places, copy) < 0))
+                return -ENOMEM;
+        return disk_xml_locate(connection, node, places, disk);
+}
+
+int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks)
+{
+        bool is_live = str_eq(flag, "attached");
+
+        DISK_EACH (node, doc) {
+                AUTO_JSON *disk = json_object_new_object();
+                int r = describe_disk(connection, node, is_live, places, disk);
+                const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
+                json_object *known = json_find_row(disks, by, name);
+
+                if (r >= 0 && known && !json_get(known, "pinned"))
+                        r = json_add_string(known, "pinned",
+                                            is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned"));
+                if (r >= 0 && name)
+                        r = json_add_bool01(known ?: disk, flag, true);
+                if (r >= 0 && name && !known)
+                        r = json_push(disks, TAKE(disk));
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* The next start uses the definition in the managed save. If that is damaged, libvirt can't restore it either. */
+static int add_saved_disks(virDomain *domain, json_object *places, json_object *disks)
+{
+        AUTO(freep) char *text = virDomainManagedSaveGetXMLDesc(domain, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+
+        return domain_add_disks(virDomainGetConnect(domain), doc, "configured", places, disks);
+}
+
+static int add_errors(virDomain *domain, json_object *disks)
+{
+        virDomainDiskError errors[GUESTCONF_DISKS_MAX];
+        int n = virDomainGetDiskErrors(domain, errors, GUESTCONF_DISKS_MAX, 0), r = 0;
+
+        for (int i = 0; i < n; i++) {
+                json_object *disk = json_find_row(disks, "key", errors[i].disk);
+
+                if (r >= 0 && disk)
+                        r = json_add_string(disk, "io-status",
+                                            errors[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE ? "nospace" : "failed");
+                free(errors[i].disk);
+        }
+        return r;
+}
+
+/* libvirt has no call that flushes a paused guest. `ret` may be NULL. The human monitor reports errors as output. */
+static int run_for_flush(virDomain *domain, const char *command, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *answer = NULL;
+
+        if (virDomainQemuMonitorCommand(domain, command, &text, 0) < 0)
+                return domain_fail("flush its disks", err);
+        if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
+            json_object_get_string_len(json_get(answer, "return")) > 0)
+                return error_set(err, -EIO, "QEMU refused to flush its disks: %s", text);
+        if (ret)
+                *ret = json_object_get(json_get(answer, "return"));
+        return 0;
+}
+
+int domain_flush(virDomain *domain, struct storaged_error *err)
+{
+        AUTO_JSON *nodes = NULL;
+        int r = run_for_flush(domain, "{\"execute\":\"query-named-block-nodes\",\"arguments\":{\"flat\":true}}", &nodes,
+                              err);
+
+        JSON_EACH (node, nodes) {
+                char command[256];
+
+                if (r < 0 || !str_eq(json_get_string(node, "drv"), "qcow2") || json_get_bool(node, "ro", false))
+                        continue;
+                (void) snprintf(command, sizeof(command),
+                                "{\"execute\":\"human-monitor-command\","
+                                "\"arguments\":{\"command-line\":\"qemu-io %s flush\"}}",
+                                json_get_string(node, "node-name") ?: "");
+                r = run_for_flush(domain, command, NULL, err);
+        }
+        return r;
+}
+
+/* QEMU's `stop` flushes all images, but libvirt does not send it to a guest that is already paused. */
+int domain_resume(virDomain *domain, struct storaged_error *err)
+{
+        virDomainDiskError first = { 0 };
+        int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0
+                        ? 0
+                        : run_for_flush(domain, "{\"execute\":\"stop\"}", NULL, err);
+
+        free(first.disk);
+        if (r < 0)
+                return r;
+        return virDomainResume(domain) < 0 ? domain_fail("resume it", err) : 0;
+}
+
+const char *domain_state_to_string(int state, int reason)
+{
+        if (state == VIR_DOMAIN_PAUSED)
+                return reason == VIR_DOMAIN_PAUSED_IOERROR ? "io-error" : "paused";
+        return state == VIR_DOMAIN_RUNNING ? "running" : state == VIR_DOMAIN_PMSUSPENDED ? "suspended" : "shutdown";
+}
+
+int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *live = NULL, *stored = NULL;
+        AUTO_JSON *guest = json_object_new_object();
+        json_object *disks = json_ensure(guest, "disks", json_object_new_array);
+        int state, reason, r, is_persistent = virDomainIsPersistent(domain);
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        bool is_running;
+
+        if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
+            virDomainGetUUIDString(domain, uuid) < 0)
+                return domain_fail("read the state", err);
+        r = domain_read_xml(domain, 0, &live, err);
+        if (r >= 0 && is_persistent)
+                r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err);
+        if (r < 0)
+                return r;
+        is_running = xml_get(xmlDocGetRootElement(live), "id"); /* from the same moment as the disks */
+        if (!disks || json_add_string(guest, "name", virDomainGetName(domain)) < 0 ||
+            json_add_string(guest, "uuid", uuid) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
+            json_add_bool01(guest, "running", is_running) < 0 ||
+            json_add_bool01(guest, "persistent", is_persistent) < 0 ||
+            json_add_string(guest, "state", is_running ? domain_state_to_string(state, reason) : NULL) < 0 ||
+            json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
+            (is_running && domain_add_disks(virDomainGetConnect(domain), live, "attached", places, disks) < 0) ||
+            (stored && domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, disks) < 0) ||
+            (!is_running && str_eq(json_get_string(guest, "pinned"), GUEST_SAVED) &&
+             add_saved_disks(domain, places, disks) < 0) ||
+            (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
+                return -ENOMEM;
+        r = needs_add(domain, is_running ? live : NULL, stored, places, guest, err);
+        if (r >= 0)
+                *ret = TAKE(guest);
+        return r;
+}
+
+/* 1 if the path is that of the pair's old volume. */
+static int is_old_file(json_object *places, const char *path, json_object *pair, bool *is_found)
+{
+        AUTO_JSON *file = json_object_new_object();
+        int r = path ? place_describe(places, path, file) : 0;
+        bool is_old = guestconf_disk_is(file, json_get_string(pair, "from"));
+
+        *is_found |= is_old || guestconf_disk_is(file, json_get_string(pair, "to"));
+        return r < 0 ? r : is_old;
+}
+
+/* The file is its text or its <source>. If it is missing at a start, libvirt silently makes a new one. */
+static int switch_nvram(virConnect *connection, xmlNode *nvram, json_object *places, json_object *pair, bool *is_found)
+{
+        const xmlChar *path = BAD_CAST json_get_string(pair, "path");
+        AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
+        AUTO_JSON *source = json_object_new_object();
+        int r = is_old_file(places, xml_get(nvram, "template"), pair, is_found);
+
+        if (r > 0 && !xmlSetProp(nvram, BAD_CAST "template", path))
+                return -ENOMEM;
+        if (r >= 0)
+                r = disk_xml_locate(connection, nvram, places, source);
+        if (r >= 0)
+                r = is_old_file(places, json_get_string(source, "path") ?: text, pair, is_found);
+        if (r <= 0)
+                return r;
+        (void) xmlUnsetProp(nvram, BAD_CAST "type");
+        xmlNodeSetContent(nvram, NULL);
+        return xmlAddChild(nvram, xmlNewText(path)) ? 0 : -ENOMEM;
+}
+
+static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *places, json_object *pair,
+                         struct storaged_error *err)
+{
+        const char *from = json_get_string(pair, "from"), *to = json_get_string(pair, "to");
+        xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
+        bool is_found = false;
+
+        if (nvram && switch_nvram(connection, nvram, places, pair, &is_found) < 0)
+                return -ENOMEM;
+        DISK_EACH (node, doc) {
+                AUTO_JSON *disk = json_object_new_object();
+                int r = disk_xml_locate(connection, node, places, disk);
+                bool is_new = guestconf_disk_is(disk, to);
+
+                is_found |= is_new;
+                /* A pivot leaves an empty one, which would hide the data below a later snapshot from the guest. */
+                if (is_new && !xml_child(xml_child(node, "backingStore"), "source"))
+                        xml_remove(xml_child(node, "backingStore"));
+                /* The slice that a copy needed would hide any later growth of the volume. */
+                if (r >= 0 &&
+                    (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices")))) {
+                        r = disk_xml_set_source(connection, node, pair, err);
+                        is_found = true;
+                }
+                if (r < 0)
+                        return r;
+        }
+        return is_found ? 0 : error_set(err, -ESTALE, "its definition names neither '%s' nor '%s'", from, to);
+}
+
+int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err)
+{
+        virConnect *connection = virDomainGetConnect(domain);
+        AUTO(virDomainFreep) virDomain *defined = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *text = NULL;
+        /* Without SECURE, the new definition would lose the passwords of its consoles. */
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(pairs); i++) {
+                r = switch_volume(connection, doc, places, json_get_row(pairs, i), err);
+        }
+        if (r < 0)
+                return r;
+        /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
+        text = xml_to_text(doc);
+        if (!text)
+                return -ENOMEM;
+        defined = virDomainDefineXML(connection, text);
+        return defined ? 0 : domain_fail("store the definition", err);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Reads and redefines libvirt's domains. `places`: see guest/place.h. */
+#include "helpers/guest/libvirt/disk-xml.h"
+
+DEFINE_CLEANUP(virDomain *, virDomainFree)
+
+/* Reports libvirt's last error. -ESRCH: there is no such domain. */
+int domain_fail(const char *action, struct storaged_error *err);
+/* The caller frees *ret. */
+int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
+int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
+/* Flushes its qcow2 images, whether it runs or not. */
+int domain_flush(virDomain *domain, struct storaged_error *err);
+/* If a disk has failed, it flushes first, or QEMU could lose later writes (decision 0076). */
+int domain_resume(virDomain *domain, struct storaged_error *err);
+/* In QEMU's words. */
+const char *domain_state_to_string(int state, int reason);
+/*
+ * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent
+ * definition has it, and "mirror"?: {"volume"?, "aliases"?, "ready"?: "yes", "pivot" or "abort"}.
+ */
+int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err);
+/* Appends the disks of a definition. `flag` is "attached" or "configured". */
+int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks);
+/* Replaces volumes in the persistent definition. `pairs`: [{"from", and a target of disk_xml_set_source()}]. */
+int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err);

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt would find most of this itself, but only after the disks were opened to a second node, or not at all. */
+#include "helpers/guest/libvirt/fit.h"
+
+#include <libvirt/virterror.h>
+#include <net/if.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "helpers/guest/libvirt/secret.h"
+
+DEFINE_CLEANUP(virNetwork *, virNetworkFree)
+DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
+
+static char *get_text(const xmlNode *parent, const char *name)
+{
+        return (char *) xmlNodeGetContent(xml_child(parent, name));
+}
+
+/* What libvirt wants to know to tell what a hypervisor can do. */
+typedef struct Machine {
+        char *emulator, *type;
+        const char *arch, *machine;
+} Machine;
+
+static void machine_deinit(Machine *m)
+{
+        free(m->emulator);
+        free(m->type);
+}
+
+static Machine machine_of(const xmlNode *root)
+{
+        const xmlNode *os = xml_child(xml_child(root, "os"), "type");
+
+        return (Machine) { get_text(xml_child(root, "devices"), "emulator"), strdup(xml_get(root, "type") ?: ""),
+                           xml_get(os, "arch"), xml_get(os, "machine") };
+}
+
+/* --- the source */
+
+static int add_element(json_object *o, const char *key, xmlNode *node)
+{
+        AUTO(xmlBufferFreep) xmlBuffer *buffer = xmlBufferCreate();
+
+        if (!buffer || xmlNodeDump(buffer, node->doc, node, 0, 0) < 0)
+                return -ENOMEM;
+        return json_add_string(o, key, (const char *) xmlBufferContent(buffer));
+}
+
+/* A guest that got the host's processor may use all of its features. */
+static int add_host_cpu(virConnect *connection, const xmlNode *root, json_object *o, struct storaged_error *err)
+{
+        AUTO(machine_deinit) Machine m = machine_of(root);
+        AUTO(freep) char *text = virConnectGetDomainCapabilities(connection, m.emulator, m.arch, m.machine, m.type, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = text ? domain_parse(text, &doc, err) : domain_fail("describe the processor", err);
+        xmlNode *mode = r < 0 ? NULL : xml_child(xml_child(xmlDocGetRootElement(doc), "cpu"), "mode");
+
+        while (mode && !str_eq(xml_get(mode, "name"), "host-model"))
+                mode = xml_next(mode->next, "mode");
+        if (!xml_child(mode, "model"))
+                return r;
+        xmlNodeSetName(mode, BAD_CAST "cpu");
+        xml_remove(xml_child(mode, "maxphysaddr"));
+        for (xmlNode *f = xml_child(mode, "feature"); f; f = xml_next(f->next, "feature"))
+                if (str_eq(xml_get(f, "name"), "invtsc")) /* QEMU hides it from guests that can migrate */
+                        (void) xmlSetProp(f, BAD_CAST "policy", BAD_CAST "disable");
+        return add_element(o, "cpu", mode);
+}
+
+int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = virDomainGetXMLDesc(domain, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = text ? domain_parse(text, &doc, err) : domain_fail("read the definition", err);
+        xmlNode *root = r < 0 ? NULL : xmlDocGetRootElement(doc), *cpu = xml_child(root, "cpu");
+        AUTO(freep) char *kib = get_text(root, "currentMemory");
+
+        if (r < 0)
+                return r;
+        *ret = json_object_new_object();
+        r = json_add_string(*ret, "xml", text);
+        if (r < 0 || !xml_get(root, "id"))
+                return r;
+        r = json_add_uint(*ret, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
+        if (r < 0 || !cpu)
+                return r;
+        if (str_eq(xml_get(cpu, "mode"), "host-passthrough") || str_eq(xml_get(cpu, "mode"), "maximum"))
+                return add_host_cpu(virDomainGetConnect(domain), root, *ret, err);
+        return xml_child(cpu, "model") ? add_element(*ret, "cpu", cpu) : 0;
+}
+
+/* --- the target */
+
+/* An old definition of the same guest is replaced. */
+static int check_names(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+{
+        AUTO(freep) char *name = get_text(root, "name"), *uuid = get_text(root, "uuid");
+        AUTO(virDomainFreep) virDomain *by_name = virDomainLookupByName(connection, name);
+        AUTO(virDomainFreep) virDomain *by_uuid = virDomainLookupByUUIDString(connection, uuid);
+
+        (void) needs;
+        if (by_uuid && !str_eq(virDomainGetName(by_uuid), name))
+                return error_set(err, -EEXIST, "guest %s has the same UUID: undefine it", virDomainGetName(by_uuid));
+        if (by_name && !by_uuid)
+                return error_set(err, -EEXIST, "another guest has the same name: rename one of them");
+        if (by_name && virDomainIsActive(by_name) != 0)
+                return error_set(err, -EEXIST, "a copy of it is active there");
+        if (by_name && virDomainHasManagedSaveImage(by_name, 0) > 0)
+                return error_set(err, -EEXIST, "it has old saved memory there: run 'virsh managedsave-remove'");
+        return 0;
+}
+
+static int check_cpu(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+{
+        AUTO(machine_deinit) Machine m = machine_of(root);
+        AUTO(freep) char *offer = virConnectGetDomainCapabilities(connection, m.emulator, m.arch, m.machine, m.type, 0);
+        const char *cpu = json_get_string(needs, "cpu");
+
+        if (!offer)
+                return error_set(err, -ENOEXEC, "its hypervisor can't run it: %s", virGetLastErrorMessage());
+        if (cpu &&
+            virConnectCompareHypervisorCPU(connection, m.emulator, m.arch, m.machine, m.type, cpu,
+                                           VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE) < 0 &&
+            virGetLastErrorCode() == VIR_ERR_CPU_INCOMPATIBLE)
+                return error_set(err, -ENOEXEC, "its processor lacks features of the guest's: migrate it offline (%s)",
+                                 virGetLastErrorMessage());
+        return 0;
+}
+
+static int check_networks(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+{
+        (void) needs;
+        for (xmlNode *i = xml_child(xml_child(root, "devices"), "interface"); i; i = xml_next(i->next, "interface")) {
+                const xmlNode *source = xml_child(i, "source");
+                const char *name = xml_get(source, "network");
+                const char *device = xml_get(source, str_eq(xml_get(i, "type"), "direct") ? "dev" : "bridge");
+                AUTO(virNetworkFreep) virNetwork *network = name ? virNetworkLookupByName(connection, name) : NULL;
+
+                if (name && (!network || virNetworkIsActive(network) != 1))
+                        return error_set(err, -ENODEV, "libvirt has no active network '%s': create or start it", name);
+                if (!name && device && if_nametoindex(device) == 0)
+                        return error_set(err, -ENODEV, "there is no bridge or interface '%s': create it", device);
+        }
+        return 0;
+}
+
+/* Huge pages are reserved apart from the available memory. */
+static int check_memory(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+{
+        const char *key = xml_child(xml_child(root, "memoryBacking"), "hugepages") ? "Hugetlb:" : "MemAvailable:";
+        unsigned long long needed = json_get_uint(needs, "memory", 0), available;
+        AUTO(freep) char *text = NULL;
+        const char *line = fs_read_file("/proc/meminfo", 65536, &text, NULL) < 0 ? NULL : strstr(text, key);
+
+        (void) connection;
+        available = line ? strtoull(line + strlen(key), NULL, 10) * 1024 : needed;
+        if (available >= needed)
+                return 0;
+        return error_set(err, -ENOSPC, "it needs %llu MiB of memory, but only %llu MiB are available", needed >> 20,
+                         available >> 20);
+}
+
+static int add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err)
+{
+        AUTO(freep) char *text = virConnectGetCapabilities(connection);
+        const char *dac = text ? strstr(text, "<model>dac</model>") : NULL;
+        const char *label = dac ? strstr(dac, "'>+") : NULL;
+        char *end = NULL;
+
+        if (!text)
+                return domain_fail("describe the host", err);
+        if (!label)
+                return 0;
+        return json_add_uint(o, "uid", strtoul(label + 2, &end, 10))
+                       ?: json_add_uint(o, "gid", strtoul(end + 1, NULL, 10));
+}
+
+int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        static int (*const checks[])(virConnect *, const xmlNode *, json_object *,
+                                     struct storaged_error *) = { check_names, check_cpu, check_networks,
+                                                                  check_memory };
+        json_object *needs = json_get(args, "needs");
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_parse(json_get_string(needs, "xml") ?: "", &doc, err);
+
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(checks); i++)
+                r = checks[i](connection, xmlDocGetRootElement(doc), needs, err);
+        if (r >= 0)
+                r = secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err);
+        if (r >= 0)
+                r = secrets_check(connection, doc, err);
+        if (r < 0)
+                return r;
+        *ret = json_object_new_object();
+        return add_qemu_user(connection, *ret, err);
+}

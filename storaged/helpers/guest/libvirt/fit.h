@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether a guest of another node can run here. */
+#include "helpers/guest/libvirt/domain.h"
+
+/* On its node: {"xml", "memory"?: bytes, "cpu"?: XML}. The last two only if it is active. */
+int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *err);
+/*
+ * On the target, with that answer as args["needs"]. Also stores the secrets of RBD storages. Answers {"uid", "gid"} of
+ * QEMU.
+ */
+int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each action makes it so, and succeeds if it already is: storaged repeats them after a crash. */
+#include "helpers/guest/libvirt/lifecycle.h"
+
+#include <libvirt/virterror.h>
+
+#include "base/macro.h"
+#include "helpers/guest/libvirt/secret.h"
+
+int lifecycle_find(virConnect *connection, json_object *args, virDomain **ret, struct storaged_error *err)
+{
+        *ret = virDomainLookupByName(connection, json_get_string(args, "name") ?: "");
+        return *ret ? 0 : domain_fail("find it", err);
+}
+
+static const char *end_to_string(int reason)
+{
+        switch (reason) {
+        case VIR_DOMAIN_SHUTOFF_SHUTDOWN:
+                return "shutdown";
+        case VIR_DOMAIN_SHUTOFF_DESTROYED:
+                return "destroyed";
+        case VIR_DOMAIN_SHUTOFF_CRASHED:
+                return "crashed";
+        case VIR_DOMAIN_SHUTOFF_MIGRATED:
+                return "migrated";
+        case VIR_DOMAIN_SHUTOFF_SAVED:
+                return "saved";
+        default:
+                return NULL;
+        }
+}
+
+static int describe(virDomain *domain, bool with_xml, json_object **ret, struct storaged_error *err)
+{
+        const unsigned flags = VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE;
+        int state, reason, autostart, is_persistent = virDomainIsPersistent(domain);
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        AUTO(freep) char *xml = NULL;
+        AUTO_JSON *o = json_object_new_object();
+
+        if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
+            virDomainGetUUIDString(domain, uuid) < 0 || virDomainGetAutostart(domain, &autostart) < 0)
+                return domain_fail("read the state", err);
+        if (with_xml && !(xml = virDomainGetXMLDesc(domain, flags)))
+                return domain_fail("read the definition", err);
+        if (json_add_string(o, "uuid", uuid) < 0 || json_add_string(o, "xml", xml) < 0 ||
+            json_add_bool01(o, "active", state != VIR_DOMAIN_SHUTOFF) < 0 ||
+            json_add_bool01(o, "running", state == VIR_DOMAIN_RUNNING) < 0 ||
+            json_add_bool01(o, "persistent", is_persistent) < 0 || json_add_bool01(o, "autostart", autostart) < 0 ||
+            json_add_string(o, "end", state == VIR_DOMAIN_SHUTOFF ? end_to_string(reason) : NULL) < 0 ||
+            json_add_uint(o, "memory", (uint64_t) virDomainGetMaxMemory(domain) * 1024) < 0)
+                return -ENOMEM;
+        *ret = TAKE(o);
+        return 0;
+}
+
+static int start(virDomain *domain, struct storaged_error *err)
+{
+        int r = virDomainCreate(domain) < 0 ? domain_fail("start it", err) : 0;
+
+        return r < 0 && virDomainIsActive(domain) != 1 ? r : 0;
+}
+
+static int shut_down(virDomain *domain, struct storaged_error *err)
+{
+        int r = virDomainShutdown(domain) < 0 ? domain_fail("shut it down", err) : 0;
+
+        return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
+}
+
+static int destroy(virDomain *domain, struct storaged_error *err)
+{
+        int r = virDomainDestroy(domain) < 0 ? domain_fail("end it", err) : 0;
+
+        return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
+}
+
+static int resume(virDomain *domain, struct storaged_error *err)
+{
+        int state, reason;
+
+        if (virDomainGetState(domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        if (state == VIR_DOMAIN_RUNNING || (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_IOERROR))
+                return 0;
+        return domain_resume(domain, err);
+}
+
+/* Saved memory would be restored over disks that another node has written to. */
+static int undefine(virDomain *domain, struct storaged_error *err)
+{
+        const unsigned flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM |
+                               VIR_DOMAIN_UNDEFINE_MANAGED_SAVE | VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |
+                               VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA;
+
+        if (virDomainIsPersistent(domain) == 0)
+                return 0;
+        return virDomainUndefineFlags(domain, flags) < 0 ? domain_fail("remove the definition", err) : 0;
+}
+
+static int enable_autostart(virDomain *domain, struct storaged_error *err)
+{
+        return virDomainSetAutostart(domain, 1) < 0 ? domain_fail("turn autostart on", err) : 0;
+}
+
+static int disable_autostart(virDomain *domain, struct storaged_error *err)
+{
+        return virDomainSetAutostart(domain, 0) < 0 ? domain_fail("turn autostart off", err) : 0;
+}
+
+static int define(virConnect *connection, json_object *args, struct storaged_error *err)
+{
+        const char *xml = json_get_string(args, "xml") ?: "";
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_parse(xml, &doc, err);
+
+        if (r >= 0)
+                r = secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err);
+        if (r < 0)
+                return r;
+        domain = virDomainDefineXML(connection, xml);
+        return domain ? 0 : domain_fail("store the definition", err);
+}
+
+static const struct {
+        const char *name;
+        int (*run)(virDomain *domain, struct storaged_error *err);
+        bool accepts_none;
+} actions[] = {
+        { "start", start },
+        { "shutdown", shut_down },
+        { "kill", destroy, true },
+        { "resume", resume },
+        { "undefine", undefine, true },
+        { "autostart-on", enable_autostart },
+        { "autostart-off", disable_autostart },
+};
+
+int lifecycle_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
+                  struct storaged_error *err)
+{
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+        int r;
+
+        if (str_eq(op, "define"))
+                return define(connection, args, err);
+        r = lifecycle_find(connection, args, &domain, err);
+        if (str_eq(op, "get") || str_eq(op, "read"))
+                return r < 0 ? r : describe(domain, str_eq(op, "read"), ret, err);
+        for (size_t i = 0; i < ELEMENTSOF(actions); i++) {
+                if (!str_eq(actions[i].name, op))
+                        continue;
+                if (r >= 0)
+                        r = actions[i].run(domain, err);
+                return r == -ESRCH && actions[i].accepts_none ? 0 : r;
+        }
+        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'domain-%s'", op);
+}

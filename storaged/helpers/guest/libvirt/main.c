@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged-libvirt: talks to libvirt's guests through its API. It is a program of its own so that nodes without libvirt
+ * don't need its library. It is called like storaged-guest, and keeps no state.
+ */
+#include <libvirt/virterror.h>
+#include <libxml/parser.h>
+
+#include "base/fault.h"
+#include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/libvirt/fill.h"
+#include "helpers/guest/libvirt/lifecycle.h"
+#include "helpers/guest/libvirt/migrate.h"
+#include "helpers/guest/libvirt/stack.h"
+#include "helpers/guest/libvirt/stored.h"
+#include "helpers/guest/lookup.h"
+#include "host/serve.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+DEFINE_CLEANUP(virConnect *, virConnectClose)
+
+typedef struct Call {
+        virDomain *domain;
+        json_object *args, *places;
+        const char *disk; /* its target: vda */
+        json_object **ret;
+} Call;
+
+/* The copy yields when the guest's writes get slow. */
+static int add_writes(const Call *c)
+{
+        virTypedParameter stats[16];
+        long long n_writes = 0, write_ns = 0;
+        int n = sizeof(stats) / sizeof(stats[0]);
+
+        if (virDomainBlockStatsFlags(c->domain, c->disk, stats, &n, 0) < 0)
+                return 0;
+        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_REQ, &n_writes);
+        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_TOTAL_TIMES, &write_ns);
+        return json_add_int(*c->ret, "writes", n_writes) ?: json_add_int(*c->ret, "write-ns", write_ns);
+}
+
+/* The highest byte written to the copy's device. libvirt lists it last among the images of its disk. */
+static int add_copy_end(const Call *c)
+{
+        virDomainStatsRecord **records = NULL;
+        unsigned long long end = 0;
+        int n = virDomainListGetStats((virDomain *[]) { c->domain, NULL }, VIR_DOMAIN_STATS_BLOCK, &records,
+                                      VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING);
+        bool is_ours = false;
+
+        for (int i = 0; n > 0 && i < records[0]->nparams; i++) {
+                const virTypedParameter *p = &records[0]->params[i];
+
+                if (str_ends_with(p->field, ".name") && p->type == VIR_TYPED_PARAM_STRING)
+                        is_ours = str_eq(p->value.s, c->disk);
+                if (is_ours && str_ends_with(p->field, ".allocation"))
+                        end = p->value.ul;
+        }
+        virDomainStatsRecordListFree(records);
+        return json_add_uint(*c->ret, "copy-end", end);
+}
+
+/* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
+static bool copies_to_image_on_device(json_object *guest, const char *key)
+{
+        json_object *disk = key ? json_find_row(json_get(guest, "disks"), "key", key) : NULL;
+        const char *path = json_get_string(json_get(disk, "mirror"), "path");
+
+        return path && path_is_device(path) && str_ends_with(path, ".qcow2");
+}
+
+static int op_describe(const Call *c, struct storaged_error *err)
+{
+        virDomainBlockJobInfo job = { 0 };
+        int r;
+
+        /* This also waits for a request that a killed process has left in libvirtd. It fails for a stopped guest. */
+        if (c->disk && virDomainGetBlockJobInfo(c->domain, c->disk, &job, 0) < 0 &&
+            virGetLastErrorCode() == VIR_ERR_OPERATION_TIMEOUT)
+                return domain_fail("read the state of the copy", err);
+        r = domain_describe(c->domain, c->places, c->ret, err);
+        if (r >= 0 && job.end > 0)
+                r = add_writes(c);
+        if (r >= 0 && copies_to_image_on_device(*c->ret, c->disk))
+                r = add_copy_end(c);
+        if (r >= 0)
+                r = json_add_uint(*c->ret, "done", job.cur);
+        return r < 0 ? r : json_add_uint(*c->ret, "total", job.end);
+}
+
+static int op_switch(const Call *c, struct storaged_error *err)
+{
+        return domain_switch(c->domain, c->places, json_get(c->args, "pairs"), err);
+}
+
+/* Not SYNCHRONOUS_WRITES: cancelling such a copy can crash QEMU 7.2. */
+static int op_copy(const Call *c, struct storaged_error *err)
+{
+        virTypedParameter speed = { VIR_DOMAIN_BLOCK_COPY_BANDWIDTH, VIR_TYPED_PARAM_ULLONG,
+                                    .value.ul = json_get_uint(c->args, "speed", 0) };
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0);
+        AUTO(freep) char *text = NULL;
+        virDomainBlockInfo info;
+        int r = doc ? 0 : -ENOMEM;
+
+        /* QEMU needs equal sizes, but a storage may have rounded the target up. */
+        if (virDomainGetBlockInfo(c->domain, c->disk, &info, 0) < 0)
+                return domain_fail("read the size of the disk", err);
+        if (r >= 0 && json_get_uint(c->args, "size", 0) > info.capacity)
+                r = str_eq(json_get_string(c->args, "format"), "raw")
+                            ? json_add_uint(c->args, "slice", info.capacity)
+                            : error_set(err, -EINVAL,
+                                        "the target storage can't make an image of exactly %llu bytes, which libvirt "
+                                        "needs: "
+                                        "use --format raw, or stop the guest",
+                                        info.capacity);
+        if (r >= 0)
+                r = disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err);
+        if (r < 0)
+                return r;
+        text = xml_to_text(doc);
+        r = virDomainBlockCopy(c->domain, c->disk, text, &speed, 1,
+                               VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
+        return r < 0 ? domain_fail("start the copy", err) : 0;
+}
+
+static int op_speed(const Call *c, struct storaged_error *err)
+{
+        int r = virDomainBlockJobSetSpeed(c->domain, c->disk, json_get_uint(c->args, "speed", 0),
+                                          VIR_DOMAIN_BLOCK_JOB_SPEED_BANDWIDTH_BYTES);
+
+        return r < 0 ? domain_fail("limit the copy", err) : 0;
+}
+
+static int op_pivot(const Call *c, struct storaged_error *err)
+{
+        int r = virDomainBlockJobAbort(c->domain, c->disk, VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT);
+
+        return r < 0 ? domain_fail("switch to the copy", err) : 0;
+}
+
+static int op_abort(const Call *c, struct storaged_error *err)
+{
+        return virDomainBlockJobAbort(c->domain, c->disk, 0) < 0 ? domain_fail("cancel the copy", err) : 0;
+}
+
+static int op_suspend(const Call *c, struct storaged_error *err)
+{
+        return virDomainSuspend(c->domain) < 0 ? domain_fail("pause it", err) : 0;
+}
+
+static int op_destroy(const Call *c, struct storaged_error *err)
+{
+        return virDomainDestroy(c->domain) < 0 ? domain_fail("end it", err) : 0;
+}
+
+/* "arrived": it is active, and not still being started or migrated. */
+static int op_state(const Call *c, struct storaged_error *err)
+{
+        int state, reason;
+        bool is_waiting;
+
+        if (virDomainGetState(c->domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        is_waiting = state == VIR_DOMAIN_PAUSED &&
+                     (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);
+        *c->ret = json_object_new_object();
+        return json_add_bool01(*c->ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting)
+                       ?: json_add_bool01(*c->ret, "running", state == VIR_DOMAIN_RUNNING);
+}
+
+static int resume_from(const Call *c, bool is_error, struct storaged_error *err)
+{
+        int state, reason;
+
+        if (virDomainGetState(c->domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        if (state != VIR_DOMAIN_PAUSED || (reason == VIR_DOMAIN_PAUSED_IOERROR) != is_error)
+                return error_set(err, -EALREADY, "its state has changed meanwhile");
+        return domain_resume(c->domain, err);
+}
+
+static int op_resume(const Call *c, struct storaged_error *err)
+{
+        return resume_from(c, false, err);
+}
+
+static int op_retry_io(const Call *c, struct storaged_error *err)
+{
+        return resume_from(c, true, err);
+}
+
+static const struct {
+        const char *name;
+        int (*run)(const Call *c, struct storaged_error *err);
+} ops[] = {
+        { "describe", op_describe }, { "switch", op_switch }, { "copy", op_copy },       { "speed", op_speed },
+        { "pivot", op_pivot },       { "abort", op_abort },   { "suspend", op_suspend }, { "resume", op_resume },
+        { "retry-io", op_retry_io }, { "state", op_state },   { "destroy", op_destroy },
+};
+
+static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) virDomain **domains = NULL;
+        int n = virConnectListAllDomains(connection, &domains, 0), r = n < 0 ? domain_fail("list its guests", err) : 0;
+
+        *ret = json_object_new_array();
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainFreep) virDomain *domain = domains[i];
+                json_object *guest = NULL;
+
+                if (r >= 0)
+                        r = domain_describe(domain, places, &guest, err);
+                if (r >= 0)
+                        r = json_push(*ret, guest);
+                if (r == -ESRCH)
+                        r = 0;
+        }
+        return *ret ? r : -ENOMEM;
+}
+
+static virConnect *connect_below(const char *root)
+{
+        AUTO(freep) char *uri = NULL;
+
+        if (!root[0])
+                return virConnectOpen("qemu:///system");
+        return str_printf(&uri, "qemu+unix:///system?socket=%s/run/libvirt/libvirt-sock", root) < 0
+                       ? NULL
+                       : virConnectOpen(uri);
+}
+
+static int run_connected(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        AUTO(virConnectClosep) virConnect *connection = connect_below(json_get_string(call, "root") ?: "");
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+        json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
+        Call c = { NULL, args, json_get(args, "places"), json_get_string(json_get(guest, "disk"), "key"), ret };
+        char point[64];
+
+        if (!connection)
+                return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
+        if (str_eq(op, "list"))
+                return list_domains(connection, c.places, ret, err);
+        if (str_skip(op, "migrate-"))
+                return migrate_run(connection, str_skip(op, "migrate-"), args, ret, err);
+        if (str_skip(op, "domain-"))
+                return lifecycle_run(connection, str_skip(op, "domain-"), args, ret, err);
+        c.domain = domain = virDomainLookupByUUIDString(connection, json_get_string(guest, "uuid"));
+        if (!domain)
+                return domain_fail("find it", err);
+        if (str_skip(op, "stack-"))
+                return stack_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "stack-"), args,
+                                           ret, err);
+        if (str_eq(op, "fill"))
+                return fill_ask_domain(domain, args, ret, err);
+        (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
+        for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
+                if (str_eq(ops[i].name, op))
+                        return ops[i].run(&c, err) ?: fault_point(point);
+        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
+}
+
+static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        if (str_eq(op, "listen"))
+                return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
+        lookup_forget();
+        if (str_eq(op, "read-status"))
+                return stored_read_status(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
+        if (str_eq(op, "list-stored"))
+                return stored_list(json_get_string(call, "root") ?: "", json_get(json_get(call, "args"), "places"), ret,
+                                   err);
+        return run_connected(op, call, ret, err);
+}
+
+static void ignore_error(void *userdata, virError *error)
+{
+        (void) userdata, (void) error; /* the caller reports it */
+}
+
+int main(void)
+{
+        virSetErrorFunc(NULL, ignore_error);
+        return serve_calls("storaged-libvirt", run);
+}

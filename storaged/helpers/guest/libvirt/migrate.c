@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt's call returns only when the migration has ended, so it runs in a thread, and storaged keeps this process to
+ * ask for news. If the process is lost, libvirtd continues, and any other process can still see its job.
+ */
+#include "helpers/guest/libvirt/migrate.h"
+
+#include <libvirt/virterror.h>
+#include <pthread.h>
+
+#include "base/fault.h"
+#include "base/macro.h"
+#include "helpers/guest/libvirt/fit.h"
+#include "helpers/guest/libvirt/lifecycle.h"
+
+#define NEWS_NS 300000000L
+#define UNLIMITED_MIB (INT64_MAX >> 20)
+
+/*
+ * storaged defines, undefines and resumes the guest itself. UNSAFE skips libvirt's guess at whether a disk is shared,
+ * which storaged has proved.
+ */
+#define FLAGS \
+        (VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_LIVE | VIR_MIGRATE_AUTO_CONVERGE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_UNSAFE)
+
+/* Until it is joined, all but `state` and `thread` belong to the thread. */
+static struct {
+        const char *state; /* NULL, "running", "succeeded" or "failed" */
+        pthread_t thread;
+        virDomain *domain;
+        char *uri;
+        virTypedParameter *params;
+        int n_params, max_params;
+        struct storaged_error err;
+} call;
+
+static void *migrate(void *data)
+{
+        if (virDomainMigrateToURI3(call.domain, call.uri, call.params, (unsigned) call.n_params, FLAGS) < 0)
+                (void) domain_fail("migrate it", &call.err);
+        (void) fault_point("guest.libvirt.migrated");
+        return data;
+}
+
+/* libvirt counts whole MiB. */
+static unsigned long get_speed(json_object *args)
+{
+        uint64_t rate = json_get_uint(args, "rate", 0);
+
+        return rate == 0 ? UNLIMITED_MIB : (rate >> 20) ?: 1;
+}
+
+static int add_param(const char *name, const char *value)
+{
+        return value ? virTypedParamsAddString(&call.params, &call.n_params, &call.max_params, name, value) : 0;
+}
+
+static int begin(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        if (call.state)
+                return error_set(err, -EBUSY, "this process has already begun a migration");
+        if (str_set(&call.uri, json_get_string(args, "uri")) < 0 ||
+            add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||
+            add_param(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, json_get_string(args, "listen")) < 0 ||
+            virTypedParamsAddULLong(&call.params, &call.n_params, &call.max_params, VIR_MIGRATE_PARAM_BANDWIDTH,
+                                    get_speed(args)) < 0 ||
+            virDomainRef(domain) < 0)
+                return error_oom(err);
+        call.domain = domain;
+        if (pthread_create(&call.thread, NULL, migrate, NULL) != 0)
+                return error_set(err, -EAGAIN, "can't start a thread");
+        call.state = "running";
+        return 0;
+}
+
+static void wait_for_call(void)
+{
+        struct timespec end;
+
+        (void) clock_gettime(CLOCK_MONOTONIC, &end);
+        end.tv_sec += (end.tv_nsec + NEWS_NS) / 1000000000L;
+        end.tv_nsec = (end.tv_nsec + NEWS_NS) % 1000000000L;
+        if (pthread_clockjoin_np(call.thread, NULL, CLOCK_MONOTONIC, &end) == 0)
+                call.state = call.err.code < 0 ? "failed" : "succeeded";
+}
+
+static int add_job(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        unsigned long long total = 0, remaining = 0;
+        virTypedParameter *stats = NULL;
+        int type, n = 0, operation = VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT;
+
+        if (virDomainGetJobStats(domain, &type, &stats, &n, 0) < 0) {
+                int r = domain_fail("read the state of the migration", err);
+
+                return virDomainIsActive(domain) == 0 ? 0 : r;
+        }
+        (void) virTypedParamsGetInt(stats, n, VIR_DOMAIN_JOB_OPERATION, &operation);
+        (void) virTypedParamsGetULLong(stats, n, VIR_DOMAIN_JOB_DATA_TOTAL, &total);
+        (void) virTypedParamsGetULLong(stats, n, VIR_DOMAIN_JOB_DATA_REMAINING, &remaining);
+        virTypedParamsFree(stats, n);
+        if (type == VIR_DOMAIN_JOB_NONE || operation != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
+                return 0;
+        return json_add_bool01(o, "migrating", true)
+                       ?: json_add_uint(o, "total", total) ?: json_add_uint(o, "remaining", remaining);
+}
+
+/* {"call"?, "error"?, "migrating"?, "total"?, "remaining"?}. */
+static int look(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+        int r;
+
+        if (str_eq(call.state, "running"))
+                wait_for_call();
+        *ret = json_object_new_object();
+        r = json_add_string(*ret, "call", call.state);
+        if (r >= 0 && str_eq(call.state, "failed"))
+                r = json_add_string(*ret, "error", call.err.text);
+        if (r < 0 || str_eq(call.state, "succeeded"))
+                return r;
+        r = lifecycle_find(connection, args, &domain, err);
+        if (r >= 0)
+                r = add_job(domain, *ret, err);
+        return r == -ESRCH || str_eq(call.state, "running") ? 0 : r;
+}
+
+int migrate_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
+                struct storaged_error *err)
+{
+        AUTO(virDomainFreep) virDomain *domain = NULL;
+        int r;
+
+        if (str_eq(op, "fit"))
+                return fit_check(connection, args, ret, err);
+        if (str_eq(op, "look"))
+                return look(connection, args, ret, err);
+        r = lifecycle_find(connection, args, &domain, err);
+        if (r < 0)
+                return r;
+        if (str_eq(op, "describe"))
+                return fit_describe(domain, ret, err);
+        if (str_eq(op, "begin"))
+                return begin(domain, args, err);
+        if (str_eq(op, "cancel"))
+                return virDomainAbortJob(domain) < 0 ? domain_fail("cancel the migration", err) : 0;
+        if (str_eq(op, "limit"))
+                return virDomainMigrateSetMaxSpeed(domain, get_speed(args), 0) < 0
+                               ? domain_fail("limit the migration", err)
+                               : 0;
+        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'migrate-%s'", op);
+}

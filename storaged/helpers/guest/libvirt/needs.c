@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt's XML has paths in many places, and gains more with each release. So every attribute and text is looked at.
+ * The nearest element with a row in the table gives the role; a volume that is named anywhere else is not understood.
+ */
+#include "helpers/guest/libvirt/needs.h"
+
+#include <libxml/parser.h>
+
+#include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/place.h"
+#include "wire/guest.h"
+#include "wire/guestconf.h"
+#include "wire/json-rows.h"
+
+DEFINE_CLEANUP(virDomainSnapshot *, virDomainSnapshotFree)
+
+static const struct {
+        const char *element, *role; /* no role: the user's words, or libvirt's own */
+} elements[] = {
+        { "disk", "disk" },
+        { "backingStore", "backing" },
+        { "dataStore", "data-file" },
+        { "mirror", "scratch" },
+        { "nvram", "nvram" },
+        { "tpm", "tpm" },
+        { "filesystem", "directory" },
+        { "memory", "memory" },
+        { "commandline", "argument" },
+        { "loader", "file" },
+        { "kernel", "file" },
+        { "initrd", "file" },
+        { "dtb", "file" },
+        { "name" },
+        { "title" },
+        { "description" },
+        { "metadata" },
+        { "serial" },
+        { "alias" },
+        { "target" },
+        { "emulator" },
+};
+
+typedef struct Walk {
+        virConnect *connection;
+        json_object *places, *needs;
+        const char *flag;     /* "attached" or "configured" */
+        const char *snapshot; /* or NULL */
+        const char *role, *key;
+} Walk;
+
+static json_object *find_same(const Walk *w, json_object *need)
+{
+        static const char *const members[] = { "role", "key", "path" };
+
+        for (size_t i = 0; i < json_count_rows(w->needs); i++) {
+                json_object *known = json_get_row(w->needs, i);
+                bool is_same = !json_get(known, "snapshot") == !w->snapshot;
+
+                for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
+                        is_same &= str_eq(json_get_string(known, members[k]), json_get_string(need, members[k]));
+                if (is_same)
+                        return known;
+        }
+        return NULL;
+}
+
+/* `need` is what place_describe() has made of `text`. */
+static int add_need(const Walk *w, const char *text, json_object *need)
+{
+        bool is_ours = json_get(need, "volume");
+        const char *role = is_ours || text[0] == '/' ? w->role : "unknown";
+        json_object *known;
+
+        if (!is_ours && !guestconf_may_name_volume(text) && (str_eq(role, "unknown") || str_eq(role, "argument")))
+                return 0;
+        if (json_add_string(need, "role", role) < 0 || json_add_string(need, "key", w->key) < 0 ||
+            (!json_get(need, "path") && json_add_string(need, "path", text) < 0) ||
+            json_add_bool01(need, "readonly", str_eq(role, "backing")) < 0 ||
+            json_add_string(need, "section", w->snapshot) < 0 ||
+            (w->snapshot && json_add_bool01(need, "snapshot", true) < 0))
+                return -ENOMEM;
+        known = find_same(w, need);
+        if (json_add_bool01(known ?: need, w->flag, true) < 0)
+                return -ENOMEM;
+        return known ? 0 : json_push(w->needs, json_object_get(need));
+}
+
+static int add_text(const Walk *w, const char *text)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        bool is_path = text[0] == '/' && !str_eq(w->role, "argument");
+        int r = is_path ? strlist_adds(&words, text) : strlist_split(&words, text, " \t\n,;='\"");
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+                AUTO_JSON *need = json_object_new_object();
+
+                if (words.items[i][0] == '/')
+                        r = place_describe(w->places, words.items[i], need);
+                if (r >= 0)
+                        r = add_need(w, words.items[i], need);
+        }
+        return r;
+}
+
+/* The disks of the domain itself are listed already, unless their pool or volume was not found. */
+static int add_source(const Walk *w, const xmlNode *source)
+{
+        AUTO_JSON *need = json_object_new_object();
+        int r = disk_xml_locate_source(w->connection, source, w->places, need);
+        const char *path = json_get_string(need, "path"), *text = path ?: xml_get(source, "volume");
+
+        if (r < 0 || !text || (path && str_eq(w->role, "disk") && !w->snapshot))
+                return r;
+        return add_need(w, text, need);
+}
+
+static bool is_disk_source(const xmlNode *node)
+{
+        return str_eq((const char *) node->name, "source") &&
+               (xml_get(node, "file") || xml_get(node, "dev") || xml_get(node, "pool") || xml_get(node, "protocol"));
+}
+
+static int walk(Walk w, const xmlNode *node)
+{
+        const char *name = (const char *) node->name;
+        bool is_outside = str_eq(w.role, "unknown"); /* of every element that has a role */
+        int r = 0;
+
+        if (node->type != XML_ELEMENT_NODE)
+                return node->type == XML_TEXT_NODE && node->content ? add_text(&w, (const char *) node->content) : 0;
+        for (size_t i = 0; i < sizeof(elements) / sizeof(elements[0]); i++)
+                if (str_eq(elements[i].element, name))
+                        w.role = elements[i].role;
+        if (!w.role)
+                return 0;
+        if (is_outside && !str_eq(name, "source"))
+                w.key = xml_get(xml_child(node, "target"), "dev") ?: name;
+        if (is_disk_source(node))
+                r = add_source(&w, node);
+        else if (!str_eq(name, "mirror")) /* its <source> repeats the file */
+                for (const xmlAttr *a = node->properties; r >= 0 && a; a = a->next)
+                        r = a->children ? walk(w, a->children) : 0;
+        for (const xmlNode *child = node->children; r >= 0 && child; child = child->next)
+                r = walk(w, child);
+        return r;
+}
+
+static int add_snapshot(Walk w, virDomainSnapshot *snapshot, struct storaged_error *err)
+{
+        AUTO(freep) char *text = virDomainSnapshotGetXMLDesc(snapshot, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+
+        w.snapshot = virDomainSnapshotGetName(snapshot);
+        return doc ? walk(w, xmlDocGetRootElement(doc)) : domain_fail("read a snapshot", err);
+}
+
+static int add_snapshots(const Walk *w, virDomain *domain, struct storaged_error *err)
+{
+        AUTO(freep) virDomainSnapshot **snapshots = NULL;
+        int n = virDomainListAllSnapshots(domain, &snapshots, 0),
+            r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = snapshots[i];
+
+                if (r >= 0)
+                        r = add_snapshot(*w, snapshot, err);
+        }
+        return r;
+}
+
+/* A backup is not in the domain's XML. If its scratch file fails, so do the guest's writes. */
+static int add_backup(Walk w, virDomain *domain, json_object *guest)
+{
+        AUTO(freep) char *text = virDomainBackupGetXMLDesc(domain, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+        xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "disks"), "disk");
+        int r = text ? json_add_string(guest, "pinned", GUEST_IN_BACKUP) : 0;
+
+        for (w.role = "scratch"; r >= 0 && disk; disk = xml_next(disk->next, "disk")) {
+                const xmlNode *file = xml_child(disk, "scratch") ?: xml_child(disk, "target");
+
+                w.key = xml_get(disk, "name");
+                r = file ? add_source(&w, file) : 0;
+        }
+        return r;
+}
+
+int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
+              struct storaged_error *err)
+{
+        json_object *disks = json_get(guest, "disks"), *needs = json_ensure(guest, "needs", json_object_new_array);
+        Walk w = { virDomainGetConnect(domain), places, needs, .flag = "attached", .role = "unknown", .key = "domain" };
+        int r = needs ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++)
+                r = json_push(needs, json_object_get(json_get_row(disks, i)));
+        if (r >= 0 && live)
+                r = walk(w, xmlDocGetRootElement(live)) ?: add_backup(w, domain, guest);
+        w.flag = "configured";
+        if (r >= 0 && stored)
+                r = walk(w, xmlDocGetRootElement(stored));
+        return r < 0 ? r : add_snapshots(&w, domain, err);
+}
+
+int needs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places, json_object *needs)
+{
+        return walk((Walk) { NULL, places, needs, flag, snapshot, .role = "unknown", .key = "domain" },
+                    xmlDocGetRootElement(doc));
+}

@@ -1,0 +1,497 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt grants access to the images by the paths in its live XML, so those must stay true when LVs are renamed. It
+ * has no call that changes a path. But the target of a shallow copy may name its own layers. So the paused guest is
+ * parked on an empty overlay, that is copied to one that lies on the links, and the copy is committed. No data moves.
+ *
+ * libvirt applies each of these steps to the stored definition, too, if that has the same path. So for this time the
+ * definition spells the path with a DETOUR. A guest that is started from it gets the same disk.
+ *
+ * The links are given up in the same way when a change ends. Otherwise libvirt would leave its users' own overlays and
+ * copies out of the definition.
+ */
+#include "helpers/guest/libvirt/stack.h"
+
+#include <libvirt/libvirt-qemu.h>
+#include <libxml/parser.h>
+#include <poll.h>
+
+#include "base/blockdev.h"
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/macro.h"
+#include "base/proc.h"
+#include "helpers/guest/place.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/layer-link.h"
+
+#define PARKING "/var/lib/libvirt/images"
+#define END_WAIT_USEC (60 * USEC_PER_SEC)
+#define POLL_MS 5
+
+#define LAYER_EACH(layer, top) \
+        for (xmlNode *layer = (top); xml_child(layer, "source"); layer = xml_child(layer, "backingStore"))
+
+typedef struct Stack {
+        virDomain *domain;
+        json_object *args, **ret;
+        const char *disk;
+        char *parking[2]; /* the two empty overlays */
+        xmlDoc *live;
+        xmlNode *top; /* the <disk> in `live` */
+        struct storaged_error *err;
+} Stack;
+
+static void stack_deinit(Stack *s)
+{
+        xmlFreeDoc(s->live);
+        free(s->parking[0]);
+        free(s->parking[1]);
+}
+
+static int check_call(const Stack *s, int r, const char *action)
+{
+        return r < 0 ? domain_fail(action, s->err) : 0;
+}
+
+/* --- reading */
+
+static const char *get_target(const xmlNode *disk)
+{
+        return xml_get(xml_child(disk, "target"), "dev") ?: "";
+}
+
+static const char *get_path(const xmlNode *layer)
+{
+        return xml_get(xml_child(layer, "source"), "dev") ?: xml_get(xml_child(layer, "source"), "file") ?: "";
+}
+
+static bool set_path(xmlNode *layer, const char *path)
+{
+        xmlNode *source = xml_child(layer, "source");
+
+        return xml_set(source, xml_get(source, "dev") ? "dev" : "file", path);
+}
+
+static xmlNode *find_disk(const Stack *s, xmlDoc *doc)
+{
+        DISK_EACH (disk, doc)
+                if (str_eq(get_target(disk), s->disk))
+                        return disk;
+        return NULL;
+}
+
+static bool is_link(const xmlNode *layer)
+{
+        return str_skip(get_path(layer), LAYER_LINKS "/");
+}
+
+static int read_disk(Stack *s)
+{
+        int r;
+
+        xmlFreeDoc(TAKE(s->live));
+        r = domain_read_xml(s->domain, 0, &s->live, s->err);
+        s->top = find_disk(s, s->live);
+        return r < 0 || s->top ? r : error_set(s->err, -ENODEV, "it no longer has the disk %s", s->disk);
+}
+
+/* *ret stays NULL for a transient domain. */
+static int read_stored(const Stack *s, xmlDoc **ret)
+{
+        int r = virDomainIsPersistent(s->domain);
+
+        return r <= 0 ? check_call(s, r, "read the state")
+                      : domain_read_xml(s->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, ret, s->err);
+}
+
+/* Its type is 0 if there is none. This also waits for a request that a killed process has left in libvirtd. */
+static int read_job(Stack *s, virDomainBlockJobInfo *ret)
+{
+        int r = check_call(s, virDomainGetBlockJobInfo(s->domain, s->disk, ret, 0), "read the disk's job");
+
+        return read_disk(s) ?: r;
+}
+
+static bool is_ready(const Stack *s)
+{
+        return str_eq(xml_get(xml_child(s->top, "mirror"), "ready"), "yes");
+}
+
+/* libvirt names a job only by its disk, so another one may have replaced ours, which writes to `target`. */
+static bool is_replaced(const Stack *s, const char *target)
+{
+        const xmlNode *mirror = xml_child(s->top, "mirror");
+
+        return mirror && !str_eq(get_path(mirror), target);
+}
+
+static int op_check(Stack *s)
+{
+        AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
+        virDomainBlockJobInfo job = { 0 };
+        int r = read_job(s, &job) ?: read_stored(s, &stored);
+
+        if (r < 0)
+                return r;
+        if (job.type != 0)
+                return error_set(s->err, -EBUSY, "its disk %s has a block job: wait for it", s->disk);
+        if (xml_child(find_disk(s, stored), "backingStore"))
+                return error_set(s->err, -EBUSY,
+                                 "its definition would still list the old layers: remove the <backingStore> of %s with "
+                                 "`virsh edit` first",
+                                 s->disk);
+        if (!str_eq(xml_get(s->top, "type"), "block") || !str_eq(xml_get(xml_child(s->top, "driver"), "type"), "qcow2"))
+                return error_set(s->err, -EOPNOTSUPP,
+                                 "its disk %s needs type='block' and the driver type 'qcow2': stop the guest first",
+                                 s->disk);
+        return 0;
+}
+
+static int op_show(Stack *s)
+{
+        json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
+        int r = paths ? read_disk(s) : -ENOMEM;
+
+        LAYER_EACH (layer, s->top)
+                r = r ?: json_push(paths, json_object_new_string(place_skip_detour(get_path(layer))));
+        return r;
+}
+
+static int op_state(Stack *s)
+{
+        int state, reason;
+
+        if (virDomainGetState(s->domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", s->err);
+        *s->ret = TEXTS("status", domain_state_to_string(state, reason));
+        return *s->ret ? 0 : -ENOMEM;
+}
+
+/* --- overlays */
+
+static bool describe_overlay(xmlNode *disk, const char *path, bool is_device)
+{
+        return xml_set(disk, "type", is_device ? "block" : "file") &&
+               xml_set(xml_add(disk, "driver"), "type", "qcow2") &&
+               xml_set(xml_add(disk, "source"), is_device ? "dev" : "file", path);
+}
+
+/* libvirt creates the overlays, unless they are devices. */
+static int push(Stack *s, json_object *overlays, bool are_devices)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<domainsnapshot/>", NULL, NULL, 0);
+        xmlNode *list = xml_add(xmlDocGetRootElement(doc), "disks");
+        AUTO(freep) char *text = NULL;
+        virDomainSnapshot *snapshot;
+
+        DISK_EACH (disk, s->live) {
+                const char *path = json_get_string(json_find_row(overlays, "disk", get_target(disk)), "path");
+                xmlNode *row = xml_add(list, "disk");
+
+                if (!xml_set(row, "name", get_target(disk)) || !xml_set(row, "snapshot", path ? "external" : "no") ||
+                    (path && !describe_overlay(row, path, are_devices)))
+                        return -ENOMEM;
+        }
+        text = xml_to_text(doc);
+        snapshot = virDomainSnapshotCreateXML(s->domain, text,
+                                              VIR_DOMAIN_SNAPSHOT_CREATE_DISK_ONLY | VIR_DOMAIN_SNAPSHOT_CREATE_ATOMIC |
+                                                      VIR_DOMAIN_SNAPSHOT_CREATE_NO_METADATA |
+                                                      (are_devices ? VIR_DOMAIN_SNAPSHOT_CREATE_REUSE_EXT : 0));
+        return check_call(s, snapshot ? virDomainSnapshotFree(snapshot) : -1, "add an overlay");
+}
+
+static int op_push(Stack *s)
+{
+        int r = read_disk(s) ?: fault_point("snap.added");
+
+        return r ?: push(s, json_get(s->args, "disks"), true);
+}
+
+/* --- merging */
+
+/* libvirt takes no name for the header above: it writes that of the base, and "pin" corrects it. */
+static int op_commit(Stack *s)
+{
+        unsigned flags =
+                json_get(s->args, "backing") ? VIR_DOMAIN_BLOCK_COMMIT_RELATIVE : VIR_DOMAIN_BLOCK_COMMIT_ACTIVE;
+        int r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
+                                     json_get_string(s->args, "top") ?: "", json_get_uint(s->args, "speed", 0),
+                                     flags | VIR_DOMAIN_BLOCK_COMMIT_BANDWIDTH_BYTES);
+
+        return check_call(s, r, "start the merge");
+}
+
+static int op_job(Stack *s)
+{
+        virDomainBlockJobInfo job = { 0 };
+        int r = read_job(s, &job);
+
+        if (r < 0)
+                return r;
+        if (is_replaced(s, json_get_string(s->args, "base")))
+                job = (virDomainBlockJobInfo) { 0 };
+        *s->ret = TEXTS("state", job.type == 0 ? "ended" : is_ready(s) ? "ready" : "running");
+        return json_add_uint(*s->ret, "done", job.cur) ?: json_add_uint(*s->ret, "total", job.end);
+}
+
+static int op_speed(Stack *s)
+{
+        /* It fails if the job has just ended. */
+        (void) virDomainBlockJobSetSpeed(s->domain, s->disk, json_get_uint(s->args, "speed", 0),
+                                         VIR_DOMAIN_BLOCK_JOB_SPEED_BANDWIDTH_BYTES);
+        return 0;
+}
+
+/*
+ * Pivots to `target`; NULL: cancels the job. libvirt refuses while the job is on standby, or is already ending. The
+ * layers show what came of it.
+ */
+static int end_job(Stack *s, const char *target)
+{
+        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
+                virDomainBlockJobInfo job = { 0 };
+                int r = read_job(s, &job);
+
+                if (r < 0 || job.type == 0 || (target && is_replaced(s, target)))
+                        return r;
+                if (!target || is_ready(s))
+                        (void) virDomainBlockJobAbort(s->domain, s->disk,
+                                                      target ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
+        }
+        return error_set(s->err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", s->disk);
+}
+
+static int op_pivot(Stack *s)
+{
+        return end_job(s, json_get_string(s->args, "base") ?: "");
+}
+
+/* --- parking */
+
+static int respell_definition(const Stack *s, bool has_detour)
+{
+        AUTO(virDomainFreep) virDomain *defined = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *path = NULL, *text = NULL;
+        int r = read_stored(s, &doc);
+        xmlNode *disk = find_disk(s, doc);
+        const char *old = get_path(disk);
+
+        if (r < 0 || (has_detour ? !str_eq(old, get_path(s->top)) : place_skip_detour(old) == old))
+                return r;
+        if (str_printf(&path, "%s%s", has_detour ? PLACE_DETOUR : "", has_detour ? old : place_skip_detour(old)) < 0 ||
+            !set_path(disk, path) || !(text = xml_to_text(doc)))
+                return -ENOMEM;
+        defined = virDomainDefineXML(virDomainGetConnect(s->domain), text);
+        return defined ? 0 : domain_fail("store the definition", s->err);
+}
+
+static bool is_parked(const Stack *s)
+{
+        return str_eq(get_path(s->top), s->parking[0]) || str_eq(get_path(s->top), s->parking[1]);
+}
+
+static int park(Stack *s)
+{
+        AUTO_JSON *overlays = json_object_new_array();
+        int r = json_push(overlays, TEXTS("disk", s->disk, "path", s->parking[0])) ?: respell_definition(s, true);
+
+        return r ?: push(s, overlays, false) ?: read_disk(s);
+}
+
+static bool is_snapshot(const xmlNode *layer)
+{
+        return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(get_path(layer)), "snap_vm-");
+}
+
+/* While snapshots are open by their links, we may have to write to them. */
+static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged_error *err)
+{
+        LAYER_EACH (layer, xml_child(disk, "backingStore")) {
+                bool applies = is_read_only ? is_snapshot(layer) : is_link(layer);
+                int r = applies ? blockdev_set_read_only(get_path(layer), is_read_only) : 0;
+
+                if (r < 0)
+                        return error_set(err, r, "can't change the read-only flag of %s: %s", get_path(layer),
+                                         strerror(-r));
+        }
+        return 0;
+}
+
+int stack_protect(const xmlNode *disk, struct storaged_error *err)
+{
+        return set_read_only(disk, true, err);
+}
+
+/* If somebody has resumed the guest meanwhile, this also saves what it has written. */
+static int unpark(Stack *s)
+{
+        const unsigned flags = VIR_DOMAIN_BLOCK_COMMIT_ACTIVE | VIR_DOMAIN_BLOCK_COMMIT_SHALLOW;
+        AUTO(freep) char *below = NULL; /* a copy, because end_job() reads the disk anew */
+        int r = str_set(&below, get_path(xml_child(s->top, "backingStore")));
+
+        if (r >= 0 && is_parked(s))
+                r = check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay")
+                            ?: end_job(s, below);
+        if (r >= 0 && is_parked(s))
+                return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s->parking); i++)
+                (void) unlink(s->parking[i]); /* libvirt refuses one that is in its way */
+        return r ?: respell_definition(s, false) ?: set_read_only(s->top, false, s->err) ?: stack_protect(s->top, s->err);
+}
+
+static int copy_onto_links(Stack *s)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0);
+        xmlNode *disk = xmlDocGetRootElement(doc);
+        AUTO(freep) char *text = NULL;
+        int r;
+
+        if (!describe_overlay(disk, s->parking[1], false) ||
+            !xmlAddChild(disk, xmlDocCopyNode(xml_child(s->top, "backingStore"), doc, 1)))
+                return -ENOMEM;
+        LAYER_EACH (layer, disk) {
+                const char *link = json_get_string(json_get(s->args, "links"), place_skip_detour(get_path(layer)));
+
+                (void) xmlUnsetProp(layer, BAD_CAST "index");
+                if (link && !set_path(layer, link))
+                        return -ENOMEM;
+        }
+        text = xml_to_text(doc);
+        r = virDomainBlockCopy(s->domain, s->disk, text, NULL, 0,
+                               VIR_DOMAIN_BLOCK_COPY_SHALLOW | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
+        r = check_call(s, r, "reopen the disk") ?: end_job(s, s->parking[1]);
+        if (r >= 0 && !str_eq(get_path(s->top), s->parking[1]))
+                return error_set(s->err, -EIO, "libvirt can't reopen the disk %s: see its log", s->disk);
+        return r;
+}
+
+/* The parked guest only reads the image, and opens it anew afterwards. */
+static int set_backing(const Stack *s, const char *path, const char *backing)
+{
+        AUTO_JSON *image =
+                TEXTS("driver", "qcow2", "file.driver", "host_device", "file.filename", path, "file.locking", "off");
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        AUTO(freep) char *name = NULL;
+        ProcSpec spec = PROC_SPEC_INIT;
+        int r = image ? str_printf(&name, "json:%s", json_text(image)) : -ENOMEM;
+
+        spec.argv = (const char *const[]) { "qemu-img", "rebase", "-u",    "-t", "none", "-b",
+                                            backing,    "-F",     "qcow2", name, NULL };
+        spec.deadline_ms = END_WAIT_USEC / USEC_PER_MSEC;
+        r = r ?: proc_run(&spec, &result, s->err);
+        if (r >= 0 && result.status != 0)
+                return error_set(s->err, -EIO, "can't set the backing file of %s: %s", path, result.last_error);
+        return r;
+}
+
+/*
+ * After a cancelled merge, QEMU 7.2 keeps its base open for writing, so that it can't be opened a second time. libvirt
+ * has no call against that. It marks the guest as tainted by this one, so it is only for a second attempt.
+ */
+static int drop_write_lock(const Stack *s, const xmlNode *layer)
+{
+        const char *index = xml_get(layer, "index") ?: "", *below = xml_get(xml_child(layer, "backingStore"), "index");
+        AUTO(freep) char *command = NULL, *answer = NULL;
+        char backing[64] = "null";
+        int r;
+
+        if (below)
+                (void) snprintf(backing, sizeof(backing), "\"libvirt-%s-format\"", below);
+        r = str_printf(&command,
+                       "{\"execute\":\"blockdev-reopen\",\"arguments\":{\"options\":[{\"driver\":\"qcow2\","
+                       "\"node-name\":\"libvirt-%s-format\",\"file\":\"libvirt-%s-storage\","
+                       "\"read-only\":true,\"backing\":%s}]}}",
+                       index, index, backing);
+        return r ?: check_call(s, virDomainQemuMonitorCommand(s->domain, command, &answer, 0), "reopen the disk");
+}
+
+static int reopen_layers(Stack *s)
+{
+        int r = copy_onto_links(s);
+
+        if (r >= 0 || !strstr(s->err->text, "\"write\" lock"))
+                return r;
+        r = 0;
+        /* The first is the disk's top, which parking has made read-only. */
+        LAYER_EACH (layer, xml_child(xml_child(s->top, "backingStore"), "backingStore"))
+                if (is_link(layer) || is_snapshot(layer))
+                        r = r ?: drop_write_lock(s, layer);
+        (void) unlink(s->parking[1]);
+        return r ?: copy_onto_links(s);
+}
+
+static int op_pin(Stack *s)
+{
+        const char *above = json_get_string(s->args, "above");
+        int r = read_disk(s) ?: park(s);
+
+        if (r >= 0 && above)
+                r = set_backing(s, above, json_get_string(s->args, "backing"));
+        if (r >= 0)
+                r = fault_point("snap.parked") ?: reopen_layers(s);
+        return r ?: unpark(s);
+}
+
+/* A backup has begun in the middle of our change. Its job is not ours to cancel. */
+static int refuse_foreign_overlay(const Stack *s)
+{
+        if (is_link(s->top) || is_parked(s))
+                return 0;
+        LAYER_EACH (layer, s->top)
+                if (is_link(layer))
+                        return error_set(s->err, -EBUSY,
+                                         "its definition lacks the overlay %s: merge that with `virsh blockcommit "
+                                         "--active --shallow --pivot` before the guest stops",
+                                         get_path(s->top));
+        return 0;
+}
+
+static int op_tidy(Stack *s)
+{
+        int r = virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, NULL);
+
+        return r ?: unpark(s);
+}
+
+static int op_pause(Stack *s)
+{
+        return check_call(s, virDomainSuspend(s->domain), "pause it");
+}
+
+static int op_resume(Stack *s)
+{
+        return domain_resume(s->domain, s->err);
+}
+
+static int op_flush_all(Stack *s)
+{
+        return domain_flush(s->domain, s->err);
+}
+
+int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
+                        struct storaged_error *err)
+{
+        static const struct {
+                const char *name;
+                int (*run)(Stack *s);
+        } ops[] = {
+                { "check", op_check },         { "show", op_show },   { "pin", op_pin },     { "push", op_push },
+                { "commit", op_commit },       { "job", op_job },     { "speed", op_speed }, { "pivot", op_pivot },
+                { "tidy", op_tidy },           { "state", op_state }, { "pause", op_pause }, { "resume", op_resume },
+                { "flush-all", op_flush_all },
+        };
+        AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        int r = check_call(&s, virDomainGetUUIDString(domain, uuid), "read the state");
+
+        s.disk = json_get_string(args, "disk") ?: "";
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s.parking); i++)
+                r = str_printf(&s.parking[i], "%s" PARKING "/storaged-%s-%s-%zu.qcow2", root, uuid, s.disk, i);
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(ops); i++)
+                if (str_eq(ops[i].name, op))
+                        return ops[i].run(&s);
+        return r ?: error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'stack-%s'", op);
+}

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* While libvirt does not answer, its files still tell which volumes its guests need, and which they don't. */
+#include "helpers/guest/libvirt/stored.h"
+
+#include <fcntl.h>
+#include <libxml/parser.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/libvirt/needs.h"
+#include "wire/json-rows.h"
+
+#define SAVE_HEADER_SIZE 92 /* of a memory image; the definition follows, and ends with a NUL */
+#define SAVE_XML_MAX (1u << 20)
+
+static const char *get_text(const xmlNode *parent, const char *name)
+{
+        const xmlNode *node = xml_child(parent, name);
+
+        return node && node->children ? (const char *) node->children->content : NULL;
+}
+
+static xmlDoc *read_file(const char *path)
+{
+        return xmlReadFile(path, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
+}
+
+/* Gives a volume of a pool its path. If the pool has none, the volume is still known by its name. */
+static int resolve_pool(const char *root, xmlNode *source)
+{
+        static const char *const tops[] = { "run", "etc" }; /* a transient pool is only in the first */
+        AUTO(freep) char *path = NULL;
+
+        for (size_t i = 0; xml_get(source, "pool") && !path && i < ELEMENTSOF(tops); i++) {
+                AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+                AUTO(freep) char *file = NULL;
+                const xmlNode *top;
+
+                if (str_printf(&file, "%s/%s/libvirt/storage/%s.xml", root, tops[i], xml_get(source, "pool")) < 0)
+                        return -ENOMEM;
+                doc = read_file(file);
+                top = xmlDocGetRootElement(doc);
+                path = disk_xml_path_in_pool(xml_child(top, "pool") ?: top, source);
+        }
+        return path && !xml_set(source, "file", path) ? -ENOMEM : 0;
+}
+
+typedef struct Reading {
+        const char *root;
+        json_object *places;
+        struct storaged_error *err;
+} Reading;
+
+typedef int (*add_fn)(const Reading *rd, xmlDoc *doc, const char *name, json_object *rows);
+
+static int refuse_unreadable(const Reading *rd, const char *path)
+{
+        return error_set(rd->err, -EIO, "libvirt does not answer, and %s can't be read: start libvirtd", path);
+}
+
+static int add_files(const Reading *rd, const char *top, const char *below, add_fn add, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "%s%s/%s", rd->root, top, below) ?: fs_list_dir(dir, &files);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : error_set(rd->err, r, "can't list %s/%s: %s", top, below, strerror(-r));
+        for (size_t i = 0; r >= 0 && i < files.n; i++) {
+                AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+                AUTO(freep) char *path = NULL;
+                const char *name;
+                struct stat st;
+
+                if (files.items[i][0] == '.' || !str_ends_with(files.items[i], ".xml"))
+                        continue;
+                if (str_printf(&path, "%s/%s", dir, files.items[i]) < 0)
+                        return -ENOMEM;
+                if (stat(path, &st) == 0 && st.st_size == 0)
+                        continue;
+                doc = read_file(path);
+                name = get_text(xmlDocGetRootElement(doc), "name");
+                r = name ? add(rd, doc, name, rows) : refuse_unreadable(rd, path);
+        }
+        return r;
+}
+
+static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *needs)
+{
+        return needs_add_stored(doc, "configured", name, rd->places, needs);
+}
+
+/* `flag`: "configured" or "attached". */
+static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char *flag, json_object *guest)
+{
+        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
+
+        DISK_EACH (disk, doc)
+                if (resolve_pool(rd->root, xml_child(disk, "source")) < 0)
+                        return -ENOMEM;
+        if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
+            json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
+                return -ENOMEM;
+        return domain_add_disks(NULL, doc, flag, rd->places, needs)
+                       ?: needs_add_stored(doc, flag, NULL, rd->places, needs);
+}
+
+/* The definition in a managed save may have other disks. If it is damaged, libvirt can't restore it either. */
+static int add_saved(const Reading *rd, const char *name, json_object *guest)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", rd->root, name) < 0)
+                return -ENOMEM;
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0 && errno == ENOENT)
+                return 0;
+        text = calloc(1, SAVE_XML_MAX + 1);
+        if (!text)
+                return -ENOMEM;
+        if (fd < 0 || pread(fd, text, SAVE_XML_MAX, SAVE_HEADER_SIZE) < 0)
+                return refuse_unreadable(rd, path);
+        doc = xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET | XML_PARSE_NOERROR);
+        return doc ? describe(rd, doc, name, "configured", guest) : 0;
+}
+
+static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_object *guests)
+{
+        json_object *guest = json_push_object(guests);
+
+        if (describe(rd, doc, name, "configured", guest) < 0 || json_add_bool01(guest, "persistent", true) < 0 ||
+            json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0)
+                return -ENOMEM;
+        return add_saved(rd, name, guest)
+                       ?: add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
+}
+
+int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
+{
+        *ret = json_object_new_array();
+        return *ret ? add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret) : -ENOMEM;
+}
+
+/* NULL while libvirt itself has paused or is migrating it. */
+static const char *read_state(const xmlNode *status)
+{
+        const char *state = xml_get(status, "state");
+
+        if (str_skip(xml_get(xml_child(status, "job"), "async") ?: "", "migration"))
+                return NULL;
+        return !str_eq(state, "paused") || str_eq(xml_get(status, "reason"), "user") ? state : NULL;
+}
+
+int stored_read_status(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *name = json_get_string(args, "name") ?: "";
+        AUTO(xmlFreeDocp) xmlDoc *status = NULL, *doc = xmlNewDoc(NULL);
+        AUTO(freep) char *path = NULL;
+        xmlNode *domain;
+
+        if (!doc || str_printf(&path, "%s/run/libvirt/qemu/%s.xml", root, name) < 0)
+                return -ENOMEM;
+        status = read_file(path);
+        domain = xmlDocCopyNode(xml_child(xmlDocGetRootElement(status), "domain"), doc, 1);
+        if (!domain)
+                return error_set(err, -ESRCH, "it is no longer running");
+        (void) xmlDocSetRootElement(doc, domain);
+        *ret = json_object_new_object();
+        if (json_add_bool01(*ret, "running", true) < 0 ||
+            json_add_string(*ret, "state", read_state(xmlDocGetRootElement(status))) < 0)
+                return -ENOMEM;
+        return describe(&(Reading) { root, json_get(args, "places"), err }, doc, name, "attached", *ret);
+}

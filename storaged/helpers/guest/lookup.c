@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each lookup runs in a thread. One that does not end in time is left behind. */
+#include "helpers/guest/lookup.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/fs.h"
+#include "base/str.h"
+
+#define TIMEOUT_S 2
+
+typedef struct Attempt {
+        char path[PATH_MAX];
+        int (*look)(const char *path, Lookup *ret);
+        Lookup found;
+        int result;
+        atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
+} Attempt;
+
+static StrList silent; /* the directories that did not answer */
+
+static void attempt_release(Attempt *a)
+{
+        if (!atomic_exchange(&a->has_one_owner, true))
+                return;
+        lookup_deinit(&a->found);
+        free(a);
+}
+
+static int follow_links(const char *path, Lookup *ret)
+{
+        if (stat(path, &ret->st) < 0)
+                return -errno;
+        ret->real = realpath(path, NULL) ?: strdup(path);
+        return ret->real ? 0 : -ENOMEM;
+}
+
+static int read_spelling(const char *path, Lookup *ret)
+{
+        AUTO(freep) char *dir = strdup(path), *listed = strdup(path);
+
+        if (!dir || !listed)
+                return -ENOMEM;
+        if (stat(path, &ret->st) < 0)
+                return -errno;
+        for (char *name; (name = strrchr(dir, '/')) && name > dir;) {
+                AUTO(strlist_deinit) StrList entries = STRLIST_INIT;
+
+                *name++ = '\0';
+                if (fs_list_dir(dir, &entries) < 0 || strlist_has(&entries, name))
+                        continue;
+                for (size_t i = 0; i < entries.n; i++)
+                        if (strcasecmp(entries.items[i], name) == 0)
+                                memcpy(listed + (name - dir), entries.items[i], strlen(name));
+        }
+        ret->real = TAKE(listed);
+        return 0;
+}
+
+static void *attempt_run(void *data)
+{
+        Attempt *a = data;
+
+        a->result = a->look(a->path, &a->found);
+        attempt_release(a);
+        return NULL;
+}
+
+static bool is_silent(const char *path)
+{
+        for (size_t i = 0; i < silent.n; i++) {
+                const char *rest = str_skip(path, silent.items[i]);
+
+                if (rest && (rest[0] == '/' || rest[0] == '\0'))
+                        return true;
+        }
+        return false;
+}
+
+static int attempt(int (*look)(const char *path, Lookup *ret), const char *path, Lookup *ret)
+{
+        AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
+        struct timespec deadline;
+        pthread_t thread;
+
+        if (!a || strlen(path) >= sizeof(a->path))
+                return a ? -ENAMETOOLONG : -ENOMEM;
+        if (is_silent(path))
+                return -ETIMEDOUT;
+        a->look = look;
+        memcpy(a->path, path, strlen(path));
+        (void) clock_gettime(CLOCK_REALTIME, &deadline);
+        deadline.tv_sec += TIMEOUT_S;
+        if (pthread_create(&thread, NULL, attempt_run, a) != 0) {
+                (void) attempt_run(a);
+        } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
+                (void) pthread_detach(thread);
+                attempt_release(TAKE(a));
+                (void) strlist_add(&silent, path,
+                                   strrchr(path, '/') > path ? (size_t) (strrchr(path, '/') - path) : strlen(path));
+                return -ETIMEDOUT;
+        }
+        if (a->result >= 0)
+                *ret = a->found;
+        return a->result;
+}
+
+int lookup_path(const char *path, Lookup *ret)
+{
+        return attempt(follow_links, path, ret);
+}
+
+int lookup_spelling(const char *path, Lookup *ret)
+{
+        return attempt(read_spelling, path, ret);
+}
+
+void lookup_deinit(Lookup *l)
+{
+        free(l->real);
+}
+
+void lookup_forget(void)
+{
+        strlist_deinit(&silent);
+}

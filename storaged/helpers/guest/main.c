@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged-guest: finds the QEMU processes of this node and talks to their monitors, which may hang. It keeps no state
+ * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
+ */
+#include "base/fs.h"
+#include "helpers/guest/fill.h"
+#include "helpers/guest/layers.h"
+#include "helpers/guest/lookup.h"
+#include "helpers/guest/place.h"
+#include "helpers/guest/qm.h"
+#include "helpers/guest/qmp.h"
+#include "helpers/guest/scan.h"
+#include "helpers/guest/stack.h"
+#include "host/guest-process.h"
+#include "host/serve.h"
+#include "wire/json-rows.h"
+
+#define EXIT_WAIT_MS 5000 /* QEMU closes its monitor before it has ended */
+
+static Qmp *connection;
+
+/* storaged accepts only shallow JSON. What is cut off here are the deeper layers of backing chains. */
+static void prune(json_object *o, unsigned depth)
+{
+        for (size_t i = 0; i < json_count_rows(o); i++)
+                prune(json_get_row(o, i), depth + 1);
+        if (!json_object_is_type(o, json_type_object))
+                return;
+        json_object_object_foreach (o, key, value) {
+                if (depth + 4 >= JSON_DEPTH_MAX)
+                        json_object_object_del(o, key);
+                else
+                        prune(value, depth + 1);
+        }
+}
+
+/* `stack_op`: of stack.h; NULL: `args` has a single command. */
+static int run_command(const char *stack_op, json_object *guest, json_object *args, json_object **ret,
+                       struct storaged_error *err)
+{
+        pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
+        int r = guest_process_has_ended(guest, 0) ? -ESRCH : 0;
+        bool may_be_ending;
+
+        if (r >= 0 && !connection)
+                r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
+        if (r >= 0 && stack_op)
+                r = stack_run(connection, pid, stack_op, args, ret, err);
+        else if (r >= 0)
+                r = qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
+        if (!json_get_bool(args, "hold", false) || (r < 0 && r != -EREMOTEIO))
+                connection = qmp_free(connection);
+        may_be_ending = r != -ETIMEDOUT && r != -EBUSY && r != -EOPNOTSUPP;
+        if (r < 0 && r != -EREMOTEIO && guest_process_has_ended(guest, may_be_ending ? EXIT_WAIT_MS : 0))
+                return error_set(err, -ESRCH, "it is no longer running");
+        prune(*ret, 0);
+        return r;
+}
+
+static int scan(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *found = json_object_new_object();
+        json_object *guests = json_ensure(found, "guests", json_object_new_array);
+        json_object *containers = json_ensure(found, "containers", json_object_new_array);
+        json_object *others = json_ensure(found, "others", json_object_new_array);
+        int r = guests && containers && others ? 0 : -ENOMEM;
+
+        if (r >= 0)
+                r = scan_guests(root, args, guests, json_get_bool(args, "others", false) ? others : NULL);
+        if (r >= 0)
+                r = guest_process_list_containers(root, containers);
+        if (r < 0)
+                return error_set(err, r, "can't list the running guests: %s", strerror(-r));
+        *ret = TAKE(found);
+        return 0;
+}
+
+/*
+ * What place_describe() says for each of the "names", which may also be volume ids if "ids" is set.
+ * With "subject", what place_find_indirect() says.
+ */
+static int locate(json_object *args, json_object **ret)
+{
+        json_object *places = json_get(args, "places"), *names = json_get(args, "names");
+        int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++) {
+                const char *name = json_object_get_string(json_get_row(names, i)) ?: "";
+                json_object *row = json_push_object(*ret);
+                AUTO(freep) char *of_id = NULL;
+
+                if (json_get(args, "subject")) {
+                        r = place_find_indirect(places, json_get_string(args, "subject") ?: "", name, row);
+                        continue;
+                }
+                if (json_get_bool(args, "ids", false) && name[0] != '/')
+                        r = place_name(places, name, &of_id);
+                r = r == -ENOENT ? 0 : r ?: place_describe(places, of_id ?: name, row);
+        }
+        return r;
+}
+
+static int compare_places(json_object *args, json_object **ret)
+{
+        int r = place_is_same(json_get(args, "places"), json_get_string(args, "volume") ?: "",
+                              json_get_string(args, "other") ?: "");
+
+        return r < 0 ? r : (*ret = json_object_new_object()) ? json_add_bool01(*ret, "same", r) : -ENOMEM;
+}
+
+static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
+        const char *root = json_get_string(call, "root") ?: "";
+
+        lookup_forget();
+        if (str_eq(op, "qmp") || str_skip(op, "stack-"))
+                return run_command(str_skip(op, "stack-"), guest, args, ret, err);
+        if (str_eq(op, "scan"))
+                return scan(root, args, ret, err);
+        if (str_eq(op, "device-users"))
+                return fill_find_users(root, ret, err);
+        if (str_eq(op, "fill"))
+                return fill_ask(guest, args, ret, err);
+        if (str_eq(op, "listen"))
+                return fill_listen(args, ret, err);
+        if (str_eq(op, "qm-start"))
+                return qm_start(root, args, err);
+        if (str_eq(op, "qm-status"))
+                return qm_get_status(args, ret, err);
+        if (str_eq(op, "qm-forget"))
+                return fs_unlink(json_get_string(args, "log") ?: "");
+        if (str_eq(op, "locate"))
+                return locate(args, ret);
+        if (str_eq(op, "compare"))
+                return compare_places(args, ret);
+        if (str_eq(op, "layers"))
+                return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
+        if (str_eq(op, "overlays"))
+                return layers_find_overlays(json_get_string(args, "dir") ?: "", ret, err);
+        return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);
+}
+
+int main(void)
+{
+        return serve_calls("storaged-guest", run);
+}

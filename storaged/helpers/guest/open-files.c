@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Locks and times miss a writer that is quiet for a while, so this asks /proc and sysfs. */
+#include "helpers/guest/open-files.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/loop.h>
+#include <mntent.h>
+#include <sys/ioctl.h>
+
+#include "base/fs.h"
+#include "base/parse.h"
+#include "helpers/guest/lookup.h"
+#include "helpers/guest/place.h"
+#include "host/guest-process.h"
+#include "wire/guest.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+#define ID_MAX 400
+
+DEFINE_CLEANUP(FILE *, endmntent)
+
+typedef struct Files {
+        json_object *places;
+        const Subject *subject;
+        json_object *written, *read;
+} Files;
+
+void subject_init(Subject *s, json_object *places, const char *volid)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        if (!volid || place_name(places, volid, &s->path) < 0 || s->path[0] != '/')
+                return;
+        s->volid = volid;
+        if (lookup_path(s->path, &found) >= 0 && S_ISREG(found.st.st_mode))
+                s->st = found.st;
+}
+
+void subject_deinit(Subject *s)
+{
+        free(s->path);
+}
+
+/*
+ * The volume may have been opened through a link, another mount, or a mount that was detached since. A new mount of an
+ * export may be another device, so the name has to do if the path leads to no storage.
+ */
+static bool is_subject(const Subject *s, const OpenFile *f, bool is_located)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        if (s->st.st_ino == 0 || guest_process_get_inode(f) != s->st.st_ino)
+                return false;
+        if (!is_located && str_eq(strrchr(f->path, '/'), strrchr(s->path, '/')))
+                return true;
+        return lookup_path(f->link, &found) >= 0 && found.st.st_dev == s->st.st_dev;
+}
+
+static int add_file(void *userdata, const OpenFile *f)
+{
+        const Files *files = userdata;
+        json_object *volids = f->is_written ? files->written : files->read;
+        size_t n_before = json_count_rows(volids);
+        int r = place_find_open(files->places, f->path, volids);
+
+        if (r >= 0 && is_subject(files->subject, f, json_count_rows(volids) > n_before))
+                r = json_push_unique(volids, files->subject->volid);
+        return r;
+}
+
+int open_files_of_guest(pid_t pid, json_object *places, const Subject *s, json_object *written, json_object *read)
+{
+        return guest_process_each_file(pid, add_file, &(Files) { places, s, written, read });
+}
+
+/* --- whoever is not a guest */
+
+static bool is_volume_device(const char *path)
+{
+        char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
+
+        if (!path_is_device(path)) /* the source of a mount may be any word */
+                return false;
+        (void) snprintf(entry, sizeof(entry), "/sys/class/block%s", strrchr(path, '/'));
+        return str_skip(path, "/dev/dm-") || str_skip(path, "/dev/mapper/") || str_skip(path, "/dev/rbd") ||
+               access(entry, F_OK) == 0;
+}
+
+/* A node has many descriptors, so the name decides which get a closer look. udev reads each device that has changed. */
+static bool may_matter(const Subject *s, const char *path, bool is_written)
+{
+        if (path_is_device(path))
+                return is_written && is_volume_device(path);
+        return !s->volid || strstr(path, volid_get_file_name(s->volid));
+}
+
+static int add_other_file(void *userdata, const OpenFile *f)
+{
+        return may_matter(((const Files *) userdata)->subject, f->path, f->is_written) ? add_file(userdata, f) : 0;
+}
+
+static bool has_any(const Files *files)
+{
+        return json_count_rows(files->written) + json_count_rows(files->read) > 0;
+}
+
+/* Takes what `files` has collected, and leaves it empty for the next one. `id` NULL: drops it. */
+static int add_other(Files *files, const char *id, json_object *guests)
+{
+        AUTO_JSON *written = files->written, *read = files->read;
+        json_object *row;
+
+        files->written = json_object_new_array();
+        files->read = json_object_new_array();
+        if (!files->written || !files->read)
+                return -ENOMEM;
+        if (!id)
+                return 0;
+        row = json_push_object(guests);
+        if (json_add_string(row, "id", id) < 0 || json_add_string(row, "owner", guest_owners[GUEST_NONE].name) < 0 ||
+            json_add_bool01(row, "running", true) < 0 || json_add(row, "open", TAKE(written)) < 0)
+                return -ENOMEM;
+        return json_add(row, "read", TAKE(read));
+}
+
+static int add_processes(Files *files, json_object *guests)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = fs_list_dir("/proc", &names);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                char id[ID_MAX];
+                uint64_t pid;
+
+                if (parse_u64(names.items[i], &pid) < 0 || guest_process_is_qemu((pid_t) pid))
+                        continue;
+                r = guest_process_each_file((pid_t) pid, add_other_file, files);
+                if (r == -EACCES || r == -EPERM) /* storaged does not run as root */
+                        r = 0;
+                if (r >= 0 && has_any(files))
+                        r = add_other(files, guest_process_describe_foreign((pid_t) pid, id, sizeof(id)), guests);
+        }
+        return r;
+}
+
+/* The path in sysfs is that of the mount through which the file was attached. */
+static bool loop_has_subject(const Subject *s, const char *device)
+{
+        AUTO(closep) int fd = s->st.st_ino != 0 ? open(device, O_RDONLY | O_CLOEXEC) : -EBADF;
+        struct loop_info64 info;
+
+        return fd >= 0 && ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_inode == s->st.st_ino &&
+               info.lo_device == s->st.st_dev;
+}
+
+static int add_loop(Files *files, const char *name, json_object *guests)
+{
+        AUTO(freep) char *backing = NULL, *readonly = NULL;
+        char path[64], id[ID_MAX];
+        json_object *volids;
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/sys/block/%s/loop/backing_file", name);
+        if (fs_read_file(path, 2 * PATH_MAX, &backing, NULL) < 0)
+                return 0; /* it was detached meanwhile */
+        backing[strcspn(backing, "\n")] = '\0';
+        if (!may_matter(files->subject, backing, true))
+                return 0;
+        (void) snprintf(path, sizeof(path), "/sys/block/%s/ro", name);
+        volids = fs_read_file(path, 16, &readonly, NULL) >= 0 && readonly[0] == '1' ? files->read : files->written;
+        (void) snprintf(path, sizeof(path), "/dev/%s", name);
+        r = place_find_open(files->places, backing, volids);
+        if (r >= 0 && loop_has_subject(files->subject, path))
+                r = json_push_unique(volids, files->subject->volid);
+        (void) snprintf(id, sizeof(id), "loop device %s", path);
+        return r >= 0 && has_any(files) ? add_other(files, id, guests) : r;
+}
+
+static int add_loops(Files *files, json_object *guests)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = fs_list_dir("/sys/block", &names);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (str_skip(names.items[i], "loop"))
+                        r = add_loop(files, names.items[i], guests);
+        return r == -ENOENT ? 0 : r;
+}
+
+static int add_mounts(Files *files, json_object *guests)
+{
+        AUTO(endmntentp) FILE *table = setmntent("/proc/self/mounts", "re");
+        const struct mntent *m;
+        int r = table ? 0 : -errno;
+
+        while (r >= 0 && (m = getmntent(table))) {
+                char id[ID_MAX];
+
+                if (is_volume_device(m->mnt_fsname))
+                        r = place_find(files->places, m->mnt_fsname,
+                                       hasmntopt(m, MNTOPT_RO) ? files->read : files->written);
+                (void) snprintf(id, sizeof(id), "the mount at %s", m->mnt_dir);
+                if (r >= 0 && has_any(files))
+                        r = add_other(files, id, guests);
+        }
+        return r;
+}
+
+int open_files_of_others(json_object *places, const Subject *s, json_object *guests)
+{
+        Files files = { places, s, json_object_new_array(), json_object_new_array() };
+        int r = files.written && files.read ? add_processes(&files, guests) : -ENOMEM;
+
+        if (r >= 0)
+                r = add_loops(&files, guests) ?: add_mounts(&files, guests);
+        json_object_put(files.written);
+        json_object_put(files.read);
+        return r;
+}

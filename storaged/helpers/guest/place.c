@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A name is compared as it is first, because that works while its storage hangs. Only then are links resolved, and
+ * devices looked up in sysfs.
+ */
+#include "helpers/guest/place.h"
+
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/mounts.h"
+#include "helpers/guest/lookup.h"
+#include "wire/guest.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define MOUNT_TABLE_MAX (16u << 20)
+
+static char *read_attribute(dev_t device, const char *name)
+{
+        char path[96], *text = NULL;
+
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
+        if (fs_read_file(path, 4096, &text, NULL) >= 0)
+                text[strcspn(text, "\n")] = '\0';
+        return text;
+}
+
+static void add_logical_volume(StrBuf *b, const char *map)
+{
+        strbuf_adds(b, "/dev/");
+        for (const char *p = map; *p; p += str_skip(p, "--") ? 2 : 1) /* a dash in a name is doubled */
+                strbuf_addc(b, p[0] == '-' && p[1] != '-' ? '/' : *p);
+}
+
+/* /dev/VG/LV or rbd:POOL/IMAGE; NULL for other devices. */
+static char *name_device(dev_t device)
+{
+        AUTO(freep) char *map = read_attribute(device, "dm/name"), *uuid = read_attribute(device, "dm/uuid");
+        AUTO(freep) char *pool = read_attribute(device, "device/pool"), *image = read_attribute(device, "device/name");
+        AUTO(freep) char *space = read_attribute(device, "device/pool_ns");
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (pool && image) {
+                strbuf_addf(&b, "rbd:%s/%s%s%s", pool, space ?: "", space && space[0] ? "/" : "", image);
+        } else if (map && uuid && str_skip(uuid, "LVM-")) {
+                add_logical_volume(&b, map);
+        }
+        return b.len > 0 ? strbuf_take(&b) : NULL;
+}
+
+/* The same from the name of a link, for a device that is not active. */
+static char *name_link(const char *path)
+{
+        const char *map = str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-");
+        const char *cluster = str_skip(path, "/dev/rbd-pve/");
+        const char *image = cluster && strchr(cluster, '/') ? strchr(cluster, '/') + 1 : str_skip(path, "/dev/rbd/");
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        if (image)
+                strbuf_addf(&b, "rbd:%s", image);
+        else if (map)
+                add_logical_volume(&b, map);
+        return b.len > 0 ? strbuf_take(&b) : NULL;
+}
+
+/* It is looked up once, and noted in the place. */
+static const char *get_real_dir(json_object *place)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        const char *dir = json_get_string(place, "dir") ?: "";
+
+        if (dir[0] != '/' || json_get_bool(place, "remote", false))
+                return NULL;
+        if (!json_get(place, "real"))
+                (void) json_add_string(place, "real", lookup_path(dir, &found) < 0 ? dir : found.real);
+        return json_get_string(place, "real");
+}
+
+/* The kernel's WWID of a whole SCSI or NVMe disk, or of the paths of a multipath map; or NULL. */
+static char *read_wwid(dev_t device)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO(freep) char *uuid = read_attribute(device, "dm/uuid");
+        char name[64], *wwid = NULL;
+
+        if (!uuid || !str_skip(uuid, "mpath-"))
+                return read_attribute(device, "device/wwid") ?: read_attribute(device, "wwid");
+        (void) snprintf(name, sizeof(name), "/sys/dev/block/%u:%u/slaves", major(device), minor(device));
+        (void) fs_list_dir(name, &paths);
+        for (size_t i = 0; !wwid && i < paths.n; i++) {
+                (void) snprintf(name, sizeof(name), "slaves/%.31s/device/wwid", paths.items[i]);
+                wwid = read_attribute(device, name);
+        }
+        return wwid;
+}
+
+static bool has_wwid(dev_t device, const char *wwid)
+{
+        AUTO(freep) char *own = wwid && wwid[0] ? read_wwid(device) : NULL;
+
+        return own && str_eq(own, wwid);
+}
+
+/* "/dev/x/lun-*" stands for the entries of /dev/x that begin with "lun-". The volume's name follows that. */
+static bool has_wildcard(const char *dir)
+{
+        return path_is_device(dir) && str_ends_with(dir, "*");
+}
+
+/* The part of the path that names an entry of `dir`; or NULL. */
+static const char *skip_dir(const char *path, const char *dir)
+{
+        const char *rest = str_skip(path, dir);
+
+        if (has_wildcard(dir))
+                return strncmp(path, dir, strlen(dir) - 1) == 0 ? path + strlen(dir) - 1 : NULL;
+        return rest ? str_skip(rest, "/") : NULL;
+}
+
+/* The entry of that directory which leads to the device, or to one with that WWID unless it is NULL; or NULL. */
+static char *find_entry(const char *dir, dev_t device, const char *wwid)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *top = strndup(dir, has_wildcard(dir) ? (size_t) (strrchr(dir, '/') - dir) : strlen(dir));
+
+        if (top)
+                (void) fs_list_dir(top, &names); /* it does not exist while no volume is active */
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                struct stat st;
+
+                if (str_printf(&path, "%s/%s", top, names.items[i]) >= 0 && skip_dir(path, dir) &&
+                    stat(path, &st) >= 0 && S_ISBLK(st.st_mode) && (st.st_rdev == device || has_wwid(st.st_rdev, wwid)))
+                        return TAKE(path);
+        }
+        return NULL;
+}
+
+/*
+ * Sysfs does not know the names of other types' devices, but each storage that offers one has a link to it. That may
+ * lead to another path of the LUN than the guest has opened: udev moves its links to the newest path.
+ */
+static int find_links(json_object *places, dev_t device, StrList *ret)
+{
+        AUTO(freep) char *wwid = read_wwid(device);
+
+        for (size_t i = 0; i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *dir = json_get_string(place, "dir");
+                AUTO(freep) char *path = NULL;
+
+                if (json_get_bool(place, "flat", false) && (path_is_device(dir) || (dir = get_real_dir(place))))
+                        path = find_entry(dir, device, NULL) ?: wwid ? find_entry(dir, device, wwid) : NULL;
+                if (path && strlist_adds(ret, path) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Appends the names by which storages may know it. Only a device can have several. */
+static int resolve(json_object *places, const char *path, StrList *ret)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *name = NULL;
+
+        if (lookup_path(path, &found) < 0) {
+                name = name_link(path);
+                return name ? strlist_adds(ret, name) : 0;
+        }
+        if (!S_ISBLK(found.st.st_mode))
+                return strlist_adds(ret, found.real);
+        name = name_device(found.st.st_rdev);
+        return name ? strlist_adds(ret, name) : find_links(places, found.st.st_rdev, ret);
+}
+
+/* The rest of the path, if it is in that place. */
+static const char *match(json_object *place, const char *path, bool is_resolved)
+{
+        const char *dir = json_get_string(place, "dir") ?: "", *rest;
+        bool is_flat = json_get_bool(place, "flat", false); /* or it would match the volumes of its namespaces */
+        const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
+
+        rest = skip_dir(path, real ?: dir);
+        if (!rest || strstr(rest - 1, "/.") || strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
+                return NULL;
+        return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
+}
+
+/* From the table of mounts, so that no other storage is touched. It is noted in the place. */
+static bool may_ignore_case(json_object *place, const char *dir)
+{
+        static const char *const types[] = { "cifs", "smb3", "exfat", "vfat", "ntfs3", "fuseblk", "fuse" };
+        AUTO(freep) char *table = NULL;
+        bool is_listed = false;
+        Mount mount;
+
+        if (json_get(place, "caseless"))
+                return json_get_bool(place, "caseless", false);
+        if (fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) >= 0 &&
+            mounts_text_find(table, dir, &mount) > 0)
+                for (size_t i = 0; i < ELEMENTSOF(types); i++)
+                        is_listed |= str_eq(mount.type, types[i]);
+        (void) json_add_bool01(place, "caseless", is_listed);
+        return is_listed;
+}
+
+/* These are in lower case on every storage. */
+static bool is_generated_name(const char *rest)
+{
+        int end = 0;
+
+        (void) sscanf(rest, "%*[0-9]/vm-%*[0-9]-disk-%*[0-9].%*[a-z0-9]%n", &end);
+        return end > 0 && rest[end] == '\0';
+}
+
+/* A guest may name a file in any case that the file system accepts. Returns the storage's own spelling, or NULL. */
+static char *respell(json_object *place, const char *path)
+{
+        AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
+        const char *dir = json_get_string(place, "dir") ?: "";
+        size_t n = strlen(dir);
+
+        if (dir[0] != '/' || path_is_device(dir) || strncasecmp(path, dir, n) != 0 || path[n] != '/' ||
+            is_generated_name(skip_dir(path, dir) ?: "") || !may_ignore_case(place, dir))
+                return NULL;
+        if (lookup_spelling(dir, &top) < 0 || lookup_spelling(path, &file) < 0 || !str_skip(file.real, top.real))
+                return NULL;
+        memcpy(file.real, dir, n);
+        return TAKE(file.real);
+}
+
+static bool is_hinted(json_object *place, const char *name)
+{
+        json_object *hints = json_get(place, "hints");
+
+        for (size_t i = 0; i < json_count_rows(hints); i++) {
+                const char *hint = json_object_get_string(json_get_row(hints, i));
+
+                for (const char *at = name; (at = strstr(at, hint)); at++)
+                        if (strchr("\\\":;]", at[strlen(hint)]))
+                                return true;
+        }
+        return false;
+}
+
+/* What lies inside a container's directory belongs to that volume. */
+static int length_of_name(const char *rest)
+{
+        const char *inside = strstr(rest, ".subvol/");
+
+        return (int) (inside ? (size_t) (inside - rest) + strlen(".subvol") : strlen(rest));
+}
+
+/* Returns the number of places. Two Ceph clusters may have the same pool: those that `name` points to are preferred. */
+static int collect(json_object *places, const char *name, const char *path, bool is_resolved, json_object *volids)
+{
+        int n = 0;
+
+        for (int pass = 0; pass < 2 && n == 0; pass++)
+                for (size_t i = 0; i < json_count_rows(places); i++) {
+                        json_object *place = json_get_row(places, i);
+                        bool is_candidate = pass > 0 || is_hinted(place, name);
+                        AUTO(freep) char *volid = NULL, *listed = is_candidate ? respell(place, path) : NULL;
+                        const char *rest = is_candidate ? match(place, listed ?: path, is_resolved) : NULL;
+
+                        if (!rest)
+                                continue;
+                        if (str_printf(&volid, "%s:%s%.*s", json_get_string(place, "storage"),
+                                       json_get_string(place, "prefix") ?: "", length_of_name(rest), rest) < 0 ||
+                            json_push_unique(volids, volid) < 0)
+                                return -ENOMEM;
+                        n++;
+                }
+        return n;
+}
+
+const char *place_skip_detour(const char *path)
+{
+        while (str_skip(path, PLACE_DETOUR "/"))
+                path += strlen(PLACE_DETOUR);
+        return path;
+}
+
+/* The file may be on a storage by the path that another mount gives it. */
+static int collect_by_mounts(json_object *places, const char *real, json_object *volids)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        int r = mounts_list_aliases(real, &paths);
+
+        VEC_EACH (path, &paths)
+                if (r >= 0)
+                        r = collect(places, *path, *path, false, volids) ?: collect(places, *path, *path, true, volids);
+        return r;
+}
+
+int place_find(json_object *places, const char *name, json_object *volids)
+{
+        AUTO(strlist_deinit) StrList real = STRLIST_INIT;
+        AUTO_JSON *file = NULL;
+        int r = qemu_file_parse(name, &file);
+        const char *path = json_get_string(file, "path");
+
+        if (r >= 0 && path)
+                r = collect(places, name, place_skip_detour(path), false, volids);
+        /* udev's names belong to no storage, so others may offer that LUN, too. */
+        if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
+                r = resolve(places, path, &real);
+        for (size_t i = 0; r >= 0 && i < real.n; i++)
+                r = collect(places, name, real.items[i], true, volids);
+        if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
+                r = collect_by_mounts(places, real.items[0], volids);
+        return r < 0 ? r : 0;
+}
+
+int place_find_open(json_object *places, const char *path, json_object *volids)
+{
+        int r;
+
+        if (str_skip(path, "/dev/"))
+                return place_find(places, path, volids);
+        r = collect(places, path, path, false, volids) ?: collect(places, path, path, true, volids);
+        return r < 0 ? r : 0;
+}
+
+int place_name(json_object *places, const char *volid, char **ret)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        const char *volname = strchr(volid, ':'), *rest = NULL, *dir;
+        json_object *found = NULL, *hints;
+
+        for (size_t i = 0; volname && i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *prefix = json_get_string(place, "prefix");
+
+                if (str_skip(volid, json_get_string(place, "storage") ?: "") != volname ||
+                    (prefix ? !str_skip(volname + 1, prefix) : found != NULL))
+                        continue;
+                found = place;
+                rest = prefix ? volname + 1 + strlen(prefix) : volname_canonical(volname + 1);
+        }
+        if (!found)
+                return -ENOENT;
+        dir = json_get_string(found, "dir") ?: "";
+        if (has_wildcard(dir))
+                strbuf_addf(&b, "%.*s%s", (int) strlen(dir) - 1, dir, rest);
+        else
+                strbuf_addf(&b, "%s/%s", dir, rest);
+        hints = json_get(found, "hints");
+        for (size_t i = 0; i < json_count_rows(hints); i++)
+                strbuf_addf(&b, "%s%s;", i == 0 ? ":mon_host=" : "", json_object_get_string(json_get_row(hints, i)));
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : -ENOMEM;
+}
+
+/* Two mounts of one export may be different devices. */
+static bool is_same_directory(char *file, char *other)
+{
+        AUTO(lookup_deinit) Lookup a = { 0 }, b = { 0 };
+
+        *strrchr(file, '/') = *strrchr(other, '/') = '\0';
+        if (lookup_path(file, &a) < 0 || lookup_path(other, &b) < 0 || a.st.st_ino != b.st.st_ino)
+                return false;
+        return a.st.st_dev == b.st.st_dev ||
+               (a.st.st_ctim.tv_sec == b.st.st_ctim.tv_sec && a.st.st_ctim.tv_nsec == b.st.st_ctim.tv_nsec);
+}
+
+int place_is_same(json_object *places, const char *volid, const char *other)
+{
+        AUTO(freep) char *a = NULL, *b = NULL;
+        int r = place_name(places, volid, &a) ?: place_name(places, other, &b);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return str_eq(a, b) || (a[0] == '/' && b[0] == '/' && is_same_directory(a, b));
+}
+
+/* The file of that name is looked for first, so that the other path, which may hang, is rarely touched. */
+static bool is_same_entry(const char *own, const char *other)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *a = strdup(own), *b = strdup(other);
+
+        return a && b && own[0] == '/' && str_eq(strrchr(own, '/'), strrchr(other, '/')) &&
+               lookup_path(own, &found) >= 0 && is_same_directory(a, b);
+}
+
+/* The id that the file would have in that place; in a tree, images lie one directory deeper. */
+static int guess_id(json_object *place, const char *path, char **ret)
+{
+        const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
+
+        if (!prefix && !json_get_bool(place, "flat", false) && name > path)
+                name = memrchr(path, '/', (size_t) (name - path));
+        return str_printf(ret, "%s:%s%s", json_get_string(place, "storage"), prefix ?: "", name + 1);
+}
+
+static int add_if_same(json_object *places, const char *volid, const char *path, json_object *row)
+{
+        AUTO(freep) char *own = NULL;
+        int r = json_is_utf8(volid, strlen(volid)) ? place_name(places, volid, &own) : -ENOENT;
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
+}
+
+/* The files of a volume's chain lie beside it. */
+static int add_if_part_of(json_object *places, const char *volid, const char *path, json_object *row)
+{
+        const char *name = strrchr(path, '/') + 1, *own = volid_get_file_name(volid);
+        AUTO(freep) char *part = NULL;
+
+        if (!file_is_snapshot_of(name, own))
+                return add_if_same(places, volid, path, row);
+        return str_printf(&part, "%.*s%s", (int) (own - volid), volid, name) ?: add_if_same(places, part, path, row);
+}
+
+static int add_if_subject(json_object *places, const char *subject, const char *path, json_object *row)
+{
+        int r = 0;
+
+        if (strchr(subject, ':'))
+                return add_if_part_of(places, subject, path, row);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                AUTO(freep) char *volid = NULL;
+
+                if (str_eq(json_get_string(place, "storage"), subject))
+                        r = guess_id(place, path, &volid) ?: add_if_same(places, volid, path, row);
+        }
+        return r;
+}
+
+int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)
+{
+        AUTO(strlist_deinit) StrList real = STRLIST_INIT;
+        AUTO(freep) char *named = NULL;
+        int r = name[0] == '/' ? resolve(places, name, &real) : place_name(places, name, &named);
+        char *path = real.n > 0 ? real.items[0] : named;
+
+        if (r < 0 || !path_is_local(path) || path_is_device(path))
+                return r == -ENOENT ? 0 : r;
+        r = add_if_subject(places, subject, path, row);
+        if (r < 0 || json_get(row, "volume") || path[length_of_name(path)] == '\0')
+                return r;
+        path[length_of_name(path)] = '\0';
+        return add_if_subject(places, subject, path, row);
+}
+
+int place_describe(json_object *places, const char *name, json_object *disk)
+{
+        AUTO_JSON *volids = json_object_new_array(), *file = NULL;
+        int r = volids ? qemu_file_parse(name, &file) : -ENOMEM;
+
+        if (r >= 0)
+                r = place_find(places, name, volids);
+        if (r >= 0)
+                r = json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL });
+        if (r >= 0 && json_get(file, "has_offset"))
+                r = json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first");
+        if (r >= 0)
+                r = json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0)));
+        return r >= 0 && json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : r;
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A monitor serves one client at a time: the next one can connect, but is greeted only when its turn comes. It may then
+ * get answers that were meant for a client that died, so each command has a unique id. Calls skip events.
+ */
+#include "helpers/guest/qmp.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/fs.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+
+#define QUERY_TIMEOUT_S 10
+#define COMMAND_TIMEOUT_S 60 /* it may open or flush a disk */
+#define MESSAGE_MAX (16u << 20)
+
+struct Qmp {
+        int fd;
+        json_tokener *tokener;
+        char buffer[16384];
+        size_t at, len;
+        size_t n_parsed; /* bytes, while waiting for one message */
+};
+
+static int fill(Qmp *q, uint64_t deadline)
+{
+        struct pollfd p = { .fd = q->fd, .events = POLLIN };
+        uint64_t now = now_usec();
+        ssize_t n = poll(&p, 1, now < deadline ? (int) ((deadline - now) / USEC_PER_MSEC) : 0);
+
+        if (n == 0)
+                return -ETIMEDOUT;
+        if (n > 0)
+                n = read(q->fd, q->buffer, sizeof(q->buffer));
+        if (n <= 0)
+                return n == 0 ? -ECONNRESET : errno == EINTR ? 0 : -errno;
+        q->at = 0;
+        q->len = (size_t) n;
+        return 0;
+}
+
+static int receive_any(Qmp *q, uint64_t deadline, json_object **ret)
+{
+        while (q->n_parsed < MESSAGE_MAX) {
+                int r = q->at < q->len ? 0 : fill(q, deadline);
+
+                if (r < 0)
+                        return r;
+                *ret = json_tokener_parse_ex(q->tokener, q->buffer + q->at, (int) (q->len - q->at));
+                if (!*ret && json_tokener_get_error(q->tokener) != json_tokener_continue)
+                        return -EPROTO;
+                q->at += json_tokener_get_parse_end(q->tokener);
+                q->n_parsed += json_tokener_get_parse_end(q->tokener);
+                if (*ret)
+                        return 0;
+        }
+        return -EMSGSIZE;
+}
+
+/* Skips all but the answer with this id, or the greeting if it is NULL. */
+static int receive(Qmp *q, const char *id, unsigned timeout_s, json_object **ret)
+{
+        uint64_t deadline = now_usec() + timeout_s * USEC_PER_SEC;
+
+        for (q->n_parsed = 0;;) {
+                AUTO_JSON *message = NULL;
+                int r = receive_any(q, deadline, &message);
+
+                if (r < 0)
+                        return r;
+                if (id ? str_eq(json_get_string(message, "id"), id) : json_get(message, "QMP") != NULL) {
+                        *ret = TAKE(message);
+                        return 0;
+                }
+        }
+}
+
+static int send_command(const Qmp *q, const char *command, json_object *args, const char *id)
+{
+        AUTO_JSON *message = json_object_new_object();
+        const char *text;
+
+        if (json_add_string(message, "execute", command) < 0 || json_add_string(message, "id", id) < 0 ||
+            (args && json_add(message, "arguments", json_object_get(args)) < 0))
+                return -ENOMEM;
+        text = json_text(message);
+        return text ? fs_write_all(q->fd, text, strlen(text)) : -ENOMEM;
+}
+
+static int execute(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        bool is_query = str_skip(command, "query-") || str_eq(command, "qmp_capabilities");
+        AUTO_JSON *answer = NULL;
+        char id[64], point[96];
+        int r;
+
+        (void) snprintf(id, sizeof(id), "storaged-%d-%" PRIu64, getpid(), now_usec());
+        (void) snprintf(point, sizeof(point), "guest.qmp.sent.%s", command);
+        r = send_command(q, command, args, id);
+        if (r >= 0 && gettid() == getpid()) /* fault points are not thread-safe */
+                r = fault_point(point);
+        if (r >= 0)
+                r = receive(q, id, is_query ? QUERY_TIMEOUT_S : COMMAND_TIMEOUT_S, &answer);
+        if (r < 0)
+                return error_set(err, r, "QEMU did not answer '%s': %s", command, strerror(-r));
+        if (json_get(answer, "error"))
+                return error_set(err, -EREMOTEIO, "QEMU refused '%s': %s", command,
+                                 json_get_string(json_get(answer, "error"), "desc") ?: "no reason given");
+        if (ret)
+                *ret = json_object_get(json_get(answer, "return"));
+        return 0;
+}
+
+/* `stop` flushes all images, even if the guest is already paused, and leaves its state as it is. */
+static int flush_if_failed(Qmp *q, struct storaged_error *err)
+{
+        AUTO_JSON *blocks = NULL;
+        int r = execute(q, "query-block", NULL, &blocks, err);
+
+        JSON_EACH (block, blocks)
+                if (!str_eq(json_get_string(block, "io-status") ?: "ok", "ok"))
+                        return execute(q, "stop", NULL, NULL, err);
+        return r;
+}
+
+int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        int r = str_eq(command, "cont") ? flush_if_failed(q, err) : 0;
+
+        return r < 0 ? r : execute(q, command, args, ret, err);
+}
+
+static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_peer)
+{
+        struct sockaddr_un address = { .sun_family = AF_UNIX };
+        struct timeval timeout = { .tv_sec = QUERY_TIMEOUT_S };
+        socklen_t len = sizeof(*ret_peer);
+
+        if (strlen(path) > sizeof(address.sun_path))
+                return -ENAMETOOLONG;
+        memcpy(address.sun_path, path, strlen(path));
+        q->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
+        if (q->fd < 0 || setsockopt(q->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
+            connect(q->fd, (struct sockaddr *) &address, sizeof(address)) < 0 ||
+            getsockopt(q->fd, SOL_SOCKET, SO_PEERCRED, ret_peer, &len) < 0)
+                return errno == EAGAIN ? -ETIMEDOUT : -errno;
+        return 0;
+}
+
+static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting, struct storaged_error *err)
+{
+        AUTO(qmp_freep) Qmp *q = calloc(1, sizeof(*q));
+        AUTO_JSON *greeting = NULL;
+        struct ucred peer = { 0 };
+        int r;
+
+        if (!q)
+                return error_set(err, -ENOMEM, "out of memory");
+        q->fd = -EBADF;
+        q->tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
+        r = q->tokener ? connect_to(q, path, is_waiting ? 0 : SOCK_NONBLOCK, &peer) : -ENOMEM;
+        if (r >= 0 && peer.pid != pid)
+                return error_set(err, -EPERM, "QMP socket %s belongs to process %d, not %d", path, peer.pid, pid);
+        /* Its answers decide which volume is deleted. The uid is that from before -runas. */
+        if (r >= 0 && peer.uid != 0 && peer.uid != geteuid())
+                return error_set(err, -EPERM, "QEMU was started by user %u, not by root", peer.uid);
+        if (r >= 0 && is_waiting)
+                r = receive(q, NULL, QUERY_TIMEOUT_S, &greeting);
+        if (r == -ETIMEDOUT)
+                return error_set(err, r, "QMP socket %s does not answer: another client is connected, or QEMU hangs",
+                                 path);
+        if (r < 0)
+                return error_set(err, r, "can't connect to QMP socket %s: %s", path, strerror(-r));
+        r = is_waiting ? qmp_call(q, "qmp_capabilities", NULL, NULL, err)
+                       : send_command(q, "qmp_capabilities", NULL, NULL);
+        if (r >= 0)
+                *ret = TAKE(q);
+        return r == -EREMOTEIO ? -EPROTO : r;
+}
+
+int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err)
+{
+        return open_monitor(ret, path, pid, true, err);
+}
+
+int qmp_new_listener(Qmp **ret, const char *path, pid_t pid)
+{
+        return open_monitor(ret, path, pid, false, NULL);
+}
+
+int qmp_get_fd(const Qmp *q)
+{
+        return q->fd;
+}
+
+int qmp_take_message(Qmp *q, json_object **ret)
+{
+        int r = receive_any(q, 0, ret);
+
+        if (r >= 0)
+                q->n_parsed = 0;
+        return r;
+}
+
+Qmp *qmp_free(Qmp *q)
+{
+        if (!q)
+                return NULL;
+        closep(&q->fd);
+        if (q->tokener)
+                json_tokener_free(q->tokener);
+        free(q);
+        return NULL;
+}

@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each QEMU is asked in a thread of its own, so that those that hang cost one timeout together. */
+#include "helpers/guest/scan.h"
+
+#include <pthread.h>
+
+#include "helpers/guest/fill.h"
+#include "helpers/guest/open-files.h"
+#include "helpers/guest/place.h"
+#include "helpers/guest/qmp.h"
+#include "helpers/guest/stack.h"
+#include "host/guest-process.h"
+#include "wire/guest.h"
+#include "wire/json-rows.h"
+#include "wire/qemu-args.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+typedef struct Probe {
+        json_object *process; /* borrowed */
+        pid_t pid;
+        pthread_t thread;
+        bool is_asked, has_thread;
+        json_object *written, *read; /* the volumes that it has open */
+        char *socket;
+        json_object *status, *blocks; /* `blocks` is NULL if it did not answer */
+        struct storaged_error err;
+} Probe;
+
+static int make_absolute(const Probe *p, const char *name, char **ret)
+{
+        bool has_protocol = name[strcspn(name, ":/")] == ':';
+
+        return name[0] == '/' || has_protocol ? str_printf(ret, "%s", name)
+                                              : str_printf(ret, "/proc/%d/cwd/%s", p->pid, name);
+}
+
+static void *ask(void *data)
+{
+        Probe *p = data;
+        json_object *monitors = json_get(p->process, "monitors");
+
+        (void) error_set(&p->err, -ENOTSOCK,
+                         "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; "
+                         "a guest of libvirt needs libvirtd and the package storaged-libvirt");
+        /* The last one first: a monitor that was added for us follows that of the guest's manager. */
+        for (size_t i = json_count_rows(monitors); i > 0 && !p->blocks; i--) {
+                AUTO(qmp_freep) Qmp *q = NULL;
+
+                free(TAKE(p->socket));
+                json_object_put(TAKE(p->status));
+                if (make_absolute(p, json_object_get_string(json_get_row(monitors, i - 1)), &p->socket) >= 0 &&
+                    qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
+                    qmp_call(q, "query-status", NULL, &p->status, &p->err) >= 0)
+                        (void) qmp_call(q, "query-block", NULL, &p->blocks, &p->err);
+                (void) stack_mend_names(q, p->blocks, &p->err); /* else the volume is still seen as an open file */
+        }
+        return NULL;
+}
+
+/* A filter repeats the file name of the image below it. */
+static int add_layer(const Probe *p, json_object *places, const char *role, const char *file, json_object *disk,
+                     json_object *needs)
+{
+        AUTO_JSON *layer = json_object_new_object();
+        AUTO(freep) char *name = NULL;
+        json_object *above = json_get_row(needs, json_count_rows(needs) - 1);
+
+        if (!file)
+                return 0;
+        if (make_absolute(p, file, &name) < 0 || place_describe(places, name, layer) < 0 ||
+            json_copy_members(layer, disk, (const char *const[]) { "key", "attached", "readonly", NULL }) < 0 ||
+            json_add_string(layer, "role", role) < 0 ||
+            (str_eq(role, "backing") && json_add_bool01(layer, "readonly", true) < 0))
+                return -ENOMEM;
+        if (str_eq(json_get_string(layer, "path"), json_get_string(above, "path")) ||
+            str_eq(json_get_string(layer, "path"), json_get_string(disk, "path")))
+                return 0;
+        return json_push(needs, TAKE(layer));
+}
+
+static int add_layers(const Probe *p, json_object *places, json_object *image, json_object *disk, json_object *needs)
+{
+        int r = 0;
+
+        for (; r >= 0 && image; image = json_get(image, "backing-image")) {
+                json_object *qcow2 = json_get(json_get(image, "format-specific"), "data");
+
+                r = add_layer(p, places, "data-file", json_get_string(qcow2, "data-file"), disk, needs);
+                if (r >= 0)
+                        r = add_layer(p, places, "backing",
+                                      json_get_string(json_get(image, "backing-image"), "filename"), disk, needs);
+        }
+        return r;
+}
+
+/* Filters are among the layers of an image, but a raw node hides those below it. Then its name describes them. */
+static bool is_encrypted(json_object *image)
+{
+        for (; image; image = json_get(image, "backing-image")) {
+                const char *graph = str_skip(json_get_string(image, "filename") ?: "", "json:") ?: "";
+
+                if (json_get_bool(image, "encrypted", false) || strstr(graph, "\"luks\"") ||
+                    strstr(graph, "encrypt.key-secret"))
+                        return true;
+        }
+        return false;
+}
+
+/* Devices that share one node switch together. */
+static int pin_second_paths(json_object *disks, json_object *disk)
+{
+        const char *volid = json_get_string(disk, "volume");
+
+        for (size_t i = 0; volid && i < json_count_rows(disks); i++) {
+                json_object *other = json_get_row(disks, i);
+                const char *node = json_get_string(other, "node-name");
+
+                if (node && !str_eq(node, json_get_string(disk, "node-name")) &&
+                    volid_is_same(json_get_string(other, "volume"), volid) &&
+                    (json_add_string(other, "pinned", GUEST_ATTACHED_TWICE) < 0 ||
+                     json_add_string(disk, "pinned", GUEST_ATTACHED_TWICE) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_disk(const Probe *p, json_object *places, json_object *block, json_object *disks)
+{
+        json_object *medium = json_get(block, "inserted"), *disk;
+        const char *device = json_get_string(block, "device") ?: "", *qdev = json_get_string(block, "qdev") ?: "";
+        const char *id = str_skip(qdev, "/machine/peripheral/"), *status = json_get_string(block, "io-status");
+        bool is_readonly = json_get_bool(medium, "ro", false);
+        AUTO(freep) char *name = NULL, *key = NULL;
+
+        if (!medium)
+                return 0;
+        key = device[0] ? strdup(device) : id ? strndup(id, strcspn(id, "/")) : strdup(qdev);
+        disk = json_push_object(disks);
+        if (!key || json_add_string(disk, "key", key) < 0 || json_add_text(disk, "device", device) < 0 ||
+            json_add_text(disk, "qdev", qdev) < 0 || json_add_bool01(disk, "attached", true) < 0 ||
+            json_add_string(disk, "node-name", json_get_string(medium, "node-name")) < 0 ||
+            json_add_string(disk, "format", json_get_string(medium, "drv")) < 0 ||
+            json_add_uint(disk, "size", json_get_uint(json_get(medium, "image"), "virtual-size", 0)) < 0 ||
+            json_add_bool01(disk, "readonly", is_readonly) < 0 ||
+            json_add_bool01(disk, "cdrom", is_readonly && json_get(block, "tray_open")) < 0 ||
+            json_add_string(disk, "io-status", str_eq(status, "ok") ? NULL : status) < 0 ||
+            (fill_never_pauses(block) && json_add_bool01(disk, "never-pauses", true) < 0) ||
+            (is_encrypted(json_get(medium, "image")) &&
+             json_add_string(disk, "pinned",
+                             "QEMU decrypts it, so a mirror would write clear text: stop the guest first") < 0) ||
+            make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
+                return -ENOMEM;
+        return place_describe(places, name, disk) ?: pin_second_paths(disks, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
+}
+
+/* QEMU has no descriptor for what it opens by a protocol: without a monitor, only the command line tells. */
+static int add_arguments(const Probe *p, json_object *places, json_object *needs)
+{
+        json_object *files = json_get(p->process, "files");
+
+        for (size_t i = 0; i < json_count_rows(files); i++) {
+                const char *name = json_object_get_string(json_get_row(files, i));
+                AUTO_JSON *need = json_object_new_object(), *file = NULL;
+                const char *path;
+
+                if (qemu_file_parse(name, &file) < 0)
+                        return -ENOMEM;
+                path = json_get_string(file, "path");
+                if (!path || path[strcspn(path, ":/")] != ':')
+                        continue;
+                if (place_describe(places, name, need) < 0 || json_add_string(need, "role", "argument") < 0 ||
+                    json_add_string(need, "key", "command line") < 0 || json_add_bool01(need, "written", true) < 0 ||
+                    ((json_get(need, "volume") || str_skip(path, "rbd:")) && json_push(needs, TAKE(need)) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+typedef struct ScanFilter {
+        Subject subject;
+        const char *storage;
+} ScanFilter;
+
+static void filter_deinit(ScanFilter *f)
+{
+        subject_deinit(&f->subject);
+}
+
+static bool has_wanted(json_object *volids, const ScanFilter *only)
+{
+        for (size_t i = 0; i < json_count_rows(volids); i++) {
+                const char *volid = json_object_get_string(json_get_row(volids, i));
+
+                if (only->subject.volid ? volid_is_same(volid, only->subject.volid)
+                                        : (str_skip(volid, only->storage) ?: "")[0] == ':')
+                        return true;
+        }
+        return false;
+}
+
+/* Whether QEMU can also open what is wanted with its own client, which leaves no descriptor. */
+static bool has_qemu_place(json_object *places, const ScanFilter *only)
+{
+        for (size_t i = 0; i < json_count_rows(places); i++) {
+                json_object *place = json_get_row(places, i);
+                const char *storage = json_get_string(place, "storage") ?: "";
+
+                if (!path_is_local(json_get_string(place, "dir")) &&
+                    (str_eq(storage, only->storage) || volid_is_on(only->subject.volid, storage)))
+                        return true;
+        }
+        return false;
+}
+
+/* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
+static int begin_probe(Probe *p, json_object *places, const ScanFilter *only)
+{
+        bool wants_all = (!only->subject.volid && !only->storage) || has_qemu_place(places, only);
+        int r;
+
+        p->pid = (pid_t) json_get_int(p->process, "pid", 0);
+        p->written = json_object_new_array();
+        p->read = json_object_new_array();
+        r = p->written && p->read ? open_files_of_guest(p->pid, places, &only->subject, p->written, p->read) : -ENOMEM;
+        p->is_asked = r >= 0 && (wants_all || has_wanted(p->written, only) || has_wanted(p->read, only));
+        p->has_thread = p->is_asked && pthread_create(&p->thread, NULL, ask, p) == 0;
+        return r;
+}
+
+static int add_guest(const Probe *p, json_object *places, json_object *guests)
+{
+        static const char *const members[] = { "name", "uuid", "pid", "started", "monitors", NULL };
+        AUTO_JSON *guest = json_object_new_object();
+        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
+        int r;
+
+        if (!needs || json_copy_members(guest, p->process, members) < 0 ||
+            json_add_bool01(guest, "running", true) < 0 || json_add_string(guest, "qmp", p->socket) < 0 ||
+            json_add_string(guest, "state", json_get_string(p->status, "status")) < 0 ||
+            json_add_string(guest, "problem", p->blocks || !p->is_asked ? NULL : p->err.text) < 0 ||
+            json_add(guest, "open", json_object_get(p->written)) < 0 ||
+            json_add(guest, "read", json_object_get(p->read)) < 0)
+                return -ENOMEM;
+        r = p->blocks ? 0 : add_arguments(p, places, needs);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(p->blocks); i++)
+                r = add_disk(p, places, json_get_row(p->blocks, i), needs);
+        if (guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
+                return 0;
+        return r < 0 ? r : json_push(guests, TAKE(guest));
+}
+
+static bool has_descriptors(json_object *places, const char *storage)
+{
+        return path_is_local(json_get_string(json_find_row(places, "storage", storage), "dir"));
+}
+
+int scan_guests(const char *root, json_object *args, json_object *guests, json_object *others)
+{
+        json_object *places = json_get(args, "places");
+        const char *storage = json_get_string(args, "storage");
+        AUTO(filter_deinit)
+        ScanFilter only = { .storage = storage && has_descriptors(places, storage) ? storage : NULL };
+        AUTO_JSON *processes = json_object_new_array();
+        int r = processes ? guest_process_list_qemu(root, processes) : -ENOMEM;
+        size_t n = json_count_rows(processes);
+        AUTO(freep) Probe *probes = calloc(n + 1, sizeof(*probes));
+
+        if (r < 0 || !probes)
+                return r < 0 ? r : -ENOMEM;
+        if (n > 0 || others)
+                subject_init(&only.subject, places, json_get_string(args, "volume"));
+        if (others)
+                r = open_files_of_others(places, &only.subject, others);
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                probes[i].process = json_get_row(processes, i);
+                r = begin_probe(&probes[i], places, &only);
+        }
+        for (Probe *p = probes; p < probes + n; p++) {
+                if (p->has_thread)
+                        (void) pthread_join(p->thread, NULL);
+                else if (p->is_asked)
+                        (void) ask(p);
+                if (r >= 0)
+                        r = add_guest(p, places, guests);
+                free(p->socket);
+                json_object_put(p->status);
+                json_object_put(p->blocks);
+                json_object_put(p->written);
+                json_object_put(p->read);
+        }
+        return r;
+}

@@ -1,0 +1,501 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The stack of a disk of plain QEMU. Each layer is a qcow2 node on the node of a device.
+ *
+ * QEMU can't change the path of a node, nor reopen one that it has named itself. So to pin a disk, the paused guest is
+ * parked on an empty overlay. That gets a new stack below it, and is committed. No data moves.
+ */
+#include "helpers/guest/stack.h"
+
+#include <inttypes.h>
+#include <poll.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/proc.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/layer-link.h"
+
+#define JOB "storaged-merge" /* a guest has one at a time */
+#define PARKING "storaged-parking"
+#define NAME_SIZE 32
+#define END_WAIT_USEC (60 * USEC_PER_SEC)
+#define POLL_MS 5
+
+/* A layer is its part of the answer to query-blockstats. */
+#define LAYER_EACH(layer, top) for (json_object *layer = (top); layer; layer = json_get(layer, "backing"))
+
+typedef struct Stack {
+        Qmp *qmp;
+        pid_t pid;
+        char parking[64]; /* the path of the empty overlay */
+        json_object *args, **ret;
+        json_object *devices, *nodes; /* the answers to query-blockstats and query-named-block-nodes */
+        json_object *top;             /* in `devices` */
+        struct storaged_error *err;
+} Stack;
+
+static void stack_deinit(Stack *s)
+{
+        json_object_put(TAKE(s->devices));
+        json_object_put(TAKE(s->nodes));
+}
+
+/* Takes `args`. */
+static int execute(const Stack *s, const char *command, json_object *args, json_object **ret)
+{
+        AUTO_JSON *owned = args;
+
+        return owned ? qmp_call(s->qmp, command, owned, ret, s->err) : error_oom(s->err);
+}
+
+/* For a command that QEMU may refuse. */
+static int attempt(const Stack *s, const char *command, json_object *args)
+{
+        int r = execute(s, command, args, NULL);
+
+        return r == -EREMOTEIO ? 0 : r;
+}
+
+static json_object *with_flag(json_object *o, const char *key, bool value)
+{
+        return json_with(o, key, json_object_new_boolean(value));
+}
+
+static json_object *with_no_backing(json_object *o)
+{
+        AUTO_JSON *owned = o;
+
+        return json_add(owned, "backing", NULL) < 0 ? NULL : TAKE(owned);
+}
+
+/* --- reading */
+
+static const char *get_name(json_object *layer)
+{
+        return json_get_string(layer, "node-name") ?: "";
+}
+
+static json_object *get_node(const Stack *s, json_object *layer)
+{
+        return json_find_row(s->nodes, "node-name", get_name(layer));
+}
+
+static json_object *get_file(const Stack *s, json_object *layer)
+{
+        return get_node(s, json_get(layer, "parent"));
+}
+
+static const char *get_path(const Stack *s, json_object *layer)
+{
+        return json_get_string(get_file(s, layer), "file") ?: "";
+}
+
+/* QEMU 7.2 crashes if it is asked for its nodes while a stream job is concluded. QEMU 10 does not. */
+static int read_graph(Stack *s)
+{
+        AUTO_JSON *jobs = NULL, *version = NULL;
+        int r = qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
+
+        stack_deinit(s);
+        if (r >= 0 && json_find_row(jobs, "type", "stream"))
+                r = qmp_call(s->qmp, "query-version", NULL, &version, s->err);
+        if (version && json_get_uint(json_get(version, "qemu"), "major", 0) < 10)
+                return error_set(s->err, -EBUSY, "QEMU has a stream job: wait for it, and dismiss it");
+        if (r >= 0)
+                r = qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err);
+        return r ?: execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
+}
+
+static int find_top(Stack *s, json_object *args)
+{
+        const char *disk = json_get_string(args, "disk") ?: "?";
+
+        s->top = json_find_row(s->devices, "device", disk) ?: json_find_row(s->devices, "qdev", disk);
+        return s->top ? 0 : error_set(s->err, -ENODEV, "it no longer has the disk %s", disk);
+}
+
+static int read_disk(Stack *s)
+{
+        return read_graph(s) ?: find_top(s, s->args);
+}
+
+int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err)
+{
+        AUTO(stack_deinit) Stack s = { .qmp = q, .err = err };
+        int r = 0;
+
+        JSON_EACH (block, blocks) {
+                json_object *medium = json_get(block, "inserted"), *node;
+                const char *file = json_get_string(medium, "file") ?: "";
+
+                if (r < 0 || !str_skip(file, "json:") || str_ends_with(file, "}"))
+                        continue;
+                r = s.nodes ? 0 : read_graph(&s);
+                node = json_find_row(s.devices, "node-name", get_name(medium));
+                while (json_get(node, "parent")) /* through filters and the format */
+                        node = json_get(node, "parent");
+                r = r ?: json_add_text(medium, "file", json_get_string(get_node(&s, node), "file"));
+        }
+        return r;
+}
+
+/* QEMU does not tell whether it was given `backing: null`, which would hide a snapshot's data at the next start. */
+static int check_command_line(const Stack *s)
+{
+        AUTO(freep) char *text = NULL;
+        const char *option = "";
+        char path[64];
+        size_t len = 0;
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d/cmdline", s->pid);
+        r = fs_read_file(path, 4u << 20, &text, &len);
+        if (r < 0)
+                return error_set(s->err, r, "can't read %s: %s", path, strerror(-r));
+        for (const char *word = text; word < text + len; option = word, word += strlen(word) + 1)
+                if ((str_ends_with(option, "-drive") || str_ends_with(option, "-blockdev")) &&
+                    (strstr(word, "backing=") || strstr(word, "backing.") || strstr(word, "\"backing\"")))
+                        return error_set(s->err, -EOPNOTSUPP,
+                                         "its command line sets 'backing', so its next start would use the wrong "
+                                         "layers: restart it without that option");
+        return 0;
+}
+
+static int op_check(Stack *s)
+{
+        AUTO_JSON *jobs = NULL;
+        int r = check_command_line(s) ?: qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
+
+        if (r >= 0 && json_count_rows(jobs) > 0)
+                return error_set(s->err, -EBUSY, "QEMU has the job '%s': wait for it, and dismiss it",
+                                 json_get_string(json_get_row(jobs, 0), "id") ?: "?");
+        r = r ?: read_disk(s);
+        if (r >= 0 && (!str_eq(json_get_string(get_node(s, s->top), "drv"), "qcow2") ||
+                       !str_eq(json_get_string(get_file(s, s->top), "drv"), "host_device")))
+                return error_set(s->err, -EOPNOTSUPP,
+                                 "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
+                                 json_get_string(s->args, "disk"));
+        return r;
+}
+
+static int op_show(Stack *s)
+{
+        json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
+        int r = paths ? read_disk(s) : -ENOMEM;
+
+        LAYER_EACH (layer, s->top)
+                r = r ?: json_push(paths, json_object_new_string(get_path(s, layer)));
+        return r;
+}
+
+/* --- opening */
+
+static void make_name(char ret[static NAME_SIZE])
+{
+        static unsigned n;
+
+        (void) snprintf(ret, NAME_SIZE, "storaged-l%" PRIx64 "-%x", now_usec(), n++ % 256);
+}
+
+/* Any layer may become the top, so all get its settings. QEMU does not tell whether that passes discards on. */
+static json_object *describe_node(const Stack *s, const char *driver, const char *name)
+{
+        json_object *cache = json_get(get_file(s, s->top), "cache"), *copy = json_object_new_object();
+        const char *zeroes = str_eq(driver, "qcow2") ? json_get_string(get_node(s, s->top), "detect_zeroes") : NULL;
+
+        copy = with_flag(copy, "direct", json_get_bool(cache, "direct", true));
+        copy = with_flag(copy, "no-flush", json_get_bool(cache, "no-flush", false));
+        return json_with(TEXTS("driver", driver, "node-name", name, "discard", "unmap", "detect-zeroes", zeroes),
+                         "cache", copy);
+}
+
+static json_object *describe_device(const Stack *s, const char *name, const char *path)
+{
+        return with_flag(json_with(describe_node(s, "host_device", name), "filename", json_object_new_string(path)),
+                         "auto-read-only", true);
+}
+
+static json_object *describe_layer(const Stack *s, const char *driver, const char *path)
+{
+        char name[NAME_SIZE], file[NAME_SIZE];
+
+        make_name(name);
+        make_name(file);
+        return json_with(describe_node(s, driver, name), "file", describe_device(s, file, path));
+}
+
+static int add_overlay(const Stack *s, const char *path, json_object *actions)
+{
+        AUTO_JSON *overlay = with_no_backing(describe_layer(s, "qcow2", path));
+        json_object *action = json_push_object(actions);
+
+        if (json_add_string(action, "type", "blockdev-snapshot") < 0 ||
+            json_add_new(action, "data", TEXTS("node", get_name(s->top), "overlay", get_name(overlay))) < 0)
+                return error_oom(s->err);
+        return execute(s, "blockdev-add", TAKE(overlay), NULL);
+}
+
+static int op_push(Stack *s)
+{
+        AUTO_JSON *args = json_object_new_object();
+        json_object *actions = json_ensure(args, "actions", json_object_new_array);
+        int r = read_graph(s);
+
+        JSON_EACH (disk, json_get(s->args, "disks"))
+                if (r >= 0)
+                        r = find_top(s, disk) ?: add_overlay(s, json_get_string(disk, "path") ?: "", actions);
+        if (r >= 0)
+                r = fault_point("snap.added");
+        return r ?: execute(s, "transaction", TAKE(args), NULL);
+}
+
+/* --- merging */
+
+/* "" if there is none, which QEMU refuses. */
+static const char *find_layer(const Stack *s, const char *key)
+{
+        LAYER_EACH (layer, s->top)
+                if (str_eq(get_path(s, layer), json_get_string(s->args, key)))
+                        return get_name(layer);
+        return "";
+}
+
+static json_object *with_speed(const Stack *s, json_object *o)
+{
+        return json_with(o, "speed", json_object_new_uint64(json_get_uint(s->args, "speed", 0)));
+}
+
+/* QMP has no command for this. The human monitor reports its errors as output. */
+static int flush_node(const Stack *s, const char *name)
+{
+        AUTO_JSON *output = NULL;
+        char line[2 * NAME_SIZE];
+        const char *text;
+        int r;
+
+        (void) snprintf(line, sizeof(line), "qemu-io \"%s\" flush", name);
+        r = execute(s, "human-monitor-command", TEXTS("command-line", line), &output);
+        text = json_object_get_string(output) ?: "";
+        if (text[0])
+                return error_set(s->err, -EREMOTEIO, "QEMU can't flush its node '%s': %.*s", name,
+                                 (int) strcspn(text, "\r\n"), text);
+        return r;
+}
+
+static int op_flush(Stack *s)
+{
+        return flush_node(s, json_get_string(s->args, "node") ?: "");
+}
+
+static int op_flush_all(Stack *s)
+{
+        int r = execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
+
+        JSON_EACH (node, s->nodes)
+                if (r >= 0 && str_eq(json_get_string(node, "drv"), "qcow2") && !json_get_bool(node, "ro", false))
+                        r = flush_node(s, json_get_string(node, "node-name") ?: "");
+        return r;
+}
+
+/* An earlier attempt may have filled the base, so that is flushed first (decision 0076). */
+static int op_commit(Stack *s)
+{
+        json_object *args;
+        int r = read_disk(s) ?: flush_node(s, find_layer(s, "base"));
+
+        if (r < 0)
+                return r;
+        args = TEXTS("job-id", JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"), "base-node",
+                     find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
+        return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
+}
+
+/* *ret is NULL if there is none. */
+static int read_job(const Stack *s, json_object **ret)
+{
+        AUTO_JSON *jobs = NULL;
+        int r = qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
+
+        *ret = json_object_get(json_find_row(jobs, "id", JOB));
+        return r;
+}
+
+static bool has_ended(json_object *job)
+{
+        return !job || str_eq(json_get_string(job, "status"), "concluded");
+}
+
+static int op_job(Stack *s)
+{
+        AUTO_JSON *job = NULL;
+        int r = read_job(s, &job);
+        const char *state = str_eq(json_get_string(job, "status"), "ready") ? "ready" : "running";
+
+        if (r < 0)
+                return r;
+        *s->ret = TEXTS("state", has_ended(job) ? "ended" : state, "error", json_get_string(job, "error"));
+        return json_add_uint(*s->ret, "done", json_get_uint(job, "current-progress", 0))
+                       ?: json_add_uint(*s->ret, "total", json_get_uint(job, "total-progress", 0));
+}
+
+static int op_speed(Stack *s)
+{
+        return attempt(s, "block-job-set-speed", with_speed(s, TEXTS("device", JOB)));
+}
+
+/* The job refuses the command in some of the states that it passes through. */
+static int end_job(const Stack *s, const char *command)
+{
+        bool is_sent = false;
+
+        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
+                AUTO_JSON *job = NULL;
+                int r = read_job(s, &job);
+
+                if (r < 0 || has_ended(job))
+                        return r;
+                r = is_sent ? 0 : execute(s, command, TEXTS("id", JOB), NULL);
+                if (r < 0 && r != -EREMOTEIO)
+                        return r;
+                is_sent = r >= 0;
+        }
+        return error_set(s->err, -ETIMEDOUT, "QEMU's merge hangs: check the storage");
+}
+
+static int op_pivot(Stack *s)
+{
+        return end_job(s, "job-complete");
+}
+
+static bool is_ours(const Stack *s, const char *path)
+{
+        return path && (str_skip(path, LAYER_LINKS "/") || str_eq(basename(path), json_get_string(s->args, "volname")));
+}
+
+/* QEMU refuses to delete the nodes that are in use. */
+static int close_unused(Stack *s)
+{
+        AUTO_JSON *layers = NULL;
+        int r = end_job(s, "job-cancel") ?: attempt(s, "job-dismiss", TEXTS("id", JOB));
+
+        r = r ?: read_graph(s);
+        if (r >= 0)
+                r = execute(s, "query-blockstats", with_flag(json_object_new_object(), "query-nodes", true), &layers);
+        JSON_EACH (layer, layers)
+                if (r >= 0 && (is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING)))
+                        r = attempt(s, "blockdev-del", TEXTS("node-name", get_name(layer)));
+        JSON_EACH (node, s->nodes)
+                if (r >= 0 && is_ours(s, json_get_string(node, "file")))
+                        r = attempt(s, "blockdev-del", TEXTS("node-name", get_name(node)));
+        return r;
+}
+
+/* --- parking */
+
+static bool is_parked(const Stack *s)
+{
+        return json_find_row(s->devices, "node-name", PARKING);
+}
+
+/* If somebody has resumed a parked guest, this also saves what it has written. */
+static int unpark(Stack *s)
+{
+        int r = close_unused(s);
+        json_object *base = json_get(json_find_row(s->devices, "node-name", PARKING), "backing");
+
+        if (r < 0 || !is_parked(s))
+                return r;
+        r = execute(s, "block-commit", TEXTS("job-id", JOB, "device", PARKING, "base-node", get_name(base)), NULL);
+        r = r ?: op_pivot(s) ?: close_unused(s);
+        return r < 0 || !is_parked(s) ? r : error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage");
+}
+
+static int op_tidy(Stack *s)
+{
+        int r = unpark(s);
+
+        if (r >= 0)
+                (void) unlink(s->parking); /* usually there is none */
+        return r;
+}
+
+static json_object *describe_parking(json_object *file)
+{
+        return json_with(TEXTS("driver", "qcow2", "node-name", PARKING), "file", file);
+}
+
+static int park(const Stack *s)
+{
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        ProcSpec spec = PROC_SPEC_INIT;
+        const char *path = s->parking;
+        char size[32];
+        int r;
+
+        (void) snprintf(size, sizeof(size), "%" PRIu64,
+                        json_get_uint(json_get(get_node(s, s->top), "image"), "virtual-size", 0));
+        spec.argv = (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", path, size, NULL };
+        r = proc_run(&spec, &result, s->err);
+        if (r >= 0 && result.status != 0)
+                return error_set(s->err, -EIO, "can't create %s: %s", path, result.last_error);
+        r = r
+                    ?: execute(s, "blockdev-add",
+                               with_no_backing(describe_parking(
+                                       TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
+                               NULL);
+        return r ?: execute(s, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", PARKING), NULL);
+}
+
+/* A template's images have no links: they are never renamed. */
+static json_object *describe_by_links(const Stack *s, json_object *layer)
+{
+        const char *path = get_path(s, layer);
+        json_object *node = describe_layer(s, json_get_string(get_node(s, layer), "drv"),
+                                           json_get_string(json_get(s->args, "links"), path) ?: path);
+
+        return json_get(layer, "backing") ? json_with(node, "backing", describe_by_links(s, json_get(layer, "backing")))
+                                          : node;
+}
+
+static int op_pin(Stack *s)
+{
+        AUTO_JSON *stack = NULL, *changes = json_object_new_array();
+        int r = read_disk(s) ?: park(s) ?: fault_point("snap.parked");
+
+        if (r < 0)
+                return r;
+        stack = with_flag(describe_by_links(s, s->top), "read-only", true);
+        r = json_push(changes, json_with(describe_parking(json_object_new_string(PARKING "-file")), "backing",
+                                         json_object_new_string(get_name(stack))));
+        r = r ?: execute(s, "blockdev-add", TAKE(stack), NULL);
+        r = r ?: execute(s, "blockdev-reopen", json_with(json_object_new_object(), "options", TAKE(changes)), NULL);
+        return r ?: op_tidy(s);
+}
+
+int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        static const struct {
+                const char *name;
+                int (*run)(Stack *s);
+                const char *command; /* instead */
+        } ops[] = {
+                { "check", op_check },     { "show", op_show },
+                { "pin", op_pin },         { "push", op_push },
+                { "commit", op_commit },   { "job", op_job },
+                { "speed", op_speed },     { "pivot", op_pivot },
+                { "tidy", op_tidy },       { "state", NULL, "query-status" },
+                { "pause", NULL, "stop" }, { "resume", NULL, "cont" },
+                { "flush", op_flush },     { "flush-all", op_flush_all },
+        };
+        AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
+
+        (void) snprintf(s.parking, sizeof(s.parking), "/run/" PARKING "-%d.qcow2", pid);
+        for (size_t i = 0; i < ELEMENTSOF(ops); i++)
+                if (str_eq(ops[i].name, op))
+                        return ops[i].run ? ops[i].run(&s) : qmp_call(q, ops[i].command, NULL, ret, err);
+        return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation 'stack-%s'", op);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Changes the stack of images below a running guest's disk. storaged-guest and storaged-libvirt have the same
+ * operations, "stack-NAME". Their arguments have "disk": QEMU's device or libvirt's target, "volname", and "links":
+ * {path: link} for the images of its volume (wire/layer-link.h).
+ *
+ *   check     fails if the guest would not survive a change, or not start again after it
+ *   show      → {"layers": their paths, top down}
+ *   pin       the paused guest opens the images by their links. The header of "above"? must name "backing".
+ *             With "links" reversed, it returns to the paths
+ *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
+ *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
+ *   job       the commit into "base" → {"state": running, ready or ended, "done", "total", "error"?}
+ *   speed     changes "speed"
+ *   pivot     switches to "base", once the commit into it is ready
+ *   tidy      cancels the commit, and closes what the guest no longer uses
+ *   state     → {"status": running, paused, or another word}
+ *   pause, resume
+ *   flush     writes the cached tables of "node" to its image; only in storaged-guest
+ *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed
+ */
+#include "helpers/guest/qmp.h"
+
+int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
+/* QEMU cuts off the name of a deep stack. This replaces it by the top's path in the answer to query-block. */
+int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err);
