@@ -34,7 +34,7 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := $(patsubst storaged/core/%/,%,$(wildcard storaged/core/*/))
+CORE_ROOMS := $(patsubst storaged/core/%/,%,$(wildcard storaged/core/*/ storaged/core/*/*/))
 ROOMS := base wire host host/worker cluster core $(CORE_ROOMS:%=core/%) access access/login api api/http api/routes
 MAINS := storaged/main.c storaged/host/worker/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)

@@ -10,7 +10,7 @@
 #include "access/names.h"
 #include "api/visible.h"
 #include "core/config/config.h"
-#include "core/failover/resident.h"
+#include "core/ha/failover/resident.h"
 #include "core/job/upid.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"

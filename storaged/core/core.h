@@ -108,9 +108,9 @@ struct Core {
         struct Pauses *pauses;               /* core/guest/pauses.h; NULL until the first look */
         struct ThinWatch *thin;              /* core/thin/watch.h; NULL until a thin disk may be active */
         struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
-        struct HaPresence *ha;               /* core/failover/presence.h; NULL: passive */
-        struct HaAgent *ha_agent;            /* core/failover/agent.h */
-        bool is_ha_used;                     /* core/ha-store/store.h */
+        struct HaPresence *ha;               /* core/ha/failover/presence.h; NULL: passive */
+        struct HaAgent *ha_agent;            /* core/ha/failover/agent.h */
+        bool is_ha_used;                     /* core/ha/store/store.h */
         Gather *gather;                      /* core/nodes/gather.h */
         json_object *first_seen;             /* wire/first-seen.h */
         json_object *pve_state;              /* core/pve/host.c */

@@ -30,13 +30,13 @@
 #include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
-#include "core/failover/agent.h"
-#include "core/failover/can-fence.h"
-#include "core/failover/disks.h"
+#include "core/ha/failover/agent.h"
+#include "core/ha/failover/can-fence.h"
+#include "core/ha/failover/disks.h"
 #include "core/guest/agent.h"
-#include "core/failover/manager.h"
-#include "core/failover/presence.h"
-#include "core/failover/setup.h"
+#include "core/ha/failover/manager.h"
+#include "core/ha/failover/presence.h"
+#include "core/ha/failover/setup.h"
 #include "core/fencing/power.h"
 #include "core/fencing/pve-ha.h"
 #include "core/fencing/roster.h"
@@ -49,7 +49,7 @@
 #include "core/guest/pauses.h"
 #include "core/guest/resume.h"
 #include "core/job/aside.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/duty.h"
 #include "core/migration/autostart.h"
 #include "core/migration/migration.h"
@@ -111,9 +111,9 @@ static const Duty *const duties[] = {
         &fencing_pve_ha_duty,   /* core/fencing/pve-ha.c */
         &power_duty,            /* core/fencing/power.c */
         &fencing_options_duty,  /* core/fencing/roster.c */
-        &ha_use_duty,           /* core/ha-store/store.c */
-        &ha_presence_duty,      /* core/failover/presence.c */
-        &ha_manager_duty,       /* core/failover/manager.c */
+        &ha_use_duty,           /* core/ha/store/store.c */
+        &ha_presence_duty,      /* core/ha/failover/presence.c */
+        &ha_manager_duty,       /* core/ha/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
@@ -131,9 +131,9 @@ static const Duty *const duties[] = {
         &definitions_duty,      /* core/guest/definitions.c */
         &follow_duty,           /* core/guest/follow.c */
         &thin_duty,             /* core/thin/watch.c */
-        &ha_agent_duty,         /* core/failover/agent.c */
-        &ha_can_fence_duty,     /* core/failover/can-fence.c */
-        &ha_tickets_duty,       /* core/failover/disks.c */
+        &ha_agent_duty,         /* core/ha/failover/agent.c */
+        &ha_can_fence_duty,     /* core/ha/failover/can-fence.c */
+        &ha_tickets_duty,       /* core/ha/failover/disks.c */
         NULL,
 };
 

@@ -5,7 +5,7 @@
  */
 #include <assert.h>
 
-#include "core/ha/plan.h"
+#include "core/ha/rules/plan.h"
 
 #define NODES 4
 

@@ -3,8 +3,8 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"
-#include "core/failover/setup.h"
 #include "core/fencing/power.h"
+#include "core/ha/failover/setup.h"
 
 enum { OP_SHOW = DEVICE_REMOVE + 1, OP_TEST };
 

@@ -2,9 +2,9 @@
 /* The agent of high availability on one node. */
 #include "api/request.h"
 #include "api/route.h"
-#include "core/failover/adopt.h"
-#include "core/failover/agent.h"
 #include "core/guest/follow.h"
+#include "core/ha/failover/adopt.h"
+#include "core/ha/failover/agent.h"
 
 static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL

@@ -6,7 +6,7 @@
 #include "api/request.h"
 #include "base/macro.h"
 #include "core/config/options.h"
-#include "core/failover/status.h"
+#include "core/ha/failover/status.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/resources.h"
 #include "core/config/guest-files.h"

@@ -6,7 +6,7 @@
 #include "core/config/config.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/monitor/notify-file.h"
 #include "wire/json.h"
 

@@ -2,8 +2,8 @@
 /* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
-#include "core/failover/outlook.h"
-#include "core/ha-store/store.h"
+#include "core/ha/failover/outlook.h"
+#include "core/ha/store/store.h"
 #include "wire/json-rows.h"
 
 static void report_failure(Doctor *d, json_object *failure)

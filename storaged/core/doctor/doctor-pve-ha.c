@@ -6,7 +6,7 @@
 #include "core/config/config.h"
 #include "core/doctor/doctor.h"
 #include "core/guest/inventory.h"
-#include "core/ha/policy.h"
+#include "core/ha/rules/policy.h"
 #include "core/pve/host.h"
 #include "wire/section-edit.h"
 #include "wire/volname.h"

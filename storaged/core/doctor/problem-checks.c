@@ -2,11 +2,11 @@
 /* The checks that make up the list of problems. */
 #include "core/doctor/problem-checks.h"
 
-#include "core/failover/problems.h"
 #include "core/fencing/fence-status.h"
 #include "core/fencing/power.h"
 #include "core/guest/libvirtd.h"
 #include "core/guest/resume.h"
+#include "core/ha/failover/problems.h"
 #include "core/monitor/delivery.h"
 #include "core/monitor/problems.h"
 #include "core/thin/thin.h"

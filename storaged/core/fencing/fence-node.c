@@ -19,7 +19,7 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/guest/inventory.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/each.h"
 #include "core/job/record.h"
 #include "core/storage/action.h"

@@ -12,7 +12,7 @@
 #include "core/fencing/cutoff-parts.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 

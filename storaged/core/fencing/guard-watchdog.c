@@ -6,7 +6,7 @@
 
 #include "cluster/membership.h"
 #include "core/fencing/upkeep.h"
-#include "core/ha/guard.h"
+#include "core/ha/rules/guard.h"
 
 int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_timeout_s, struct storaged_error *err)
 {

@@ -13,7 +13,7 @@
 #include "base/parse.h"
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
 #include "wire/datacenter.h"

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/str.h"
-#include "core/ha/guard.h"
+#include "core/ha/rules/guard.h"
 #include "core/nodes/fenced.h"
 
 #define RECENT_USEC (3 * USEC_PER_SEC)

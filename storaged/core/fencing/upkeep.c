@@ -20,7 +20,7 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/fencing/watchdog.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "host/uevents.h"
 #include "wire/guard-protocol.h"

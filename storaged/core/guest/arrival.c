@@ -13,7 +13,7 @@
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
-#include "core/ha-store/survivor.h"
+#include "core/ha/store/survivor.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/records.h"
 #include "core/volume/migrate.h"

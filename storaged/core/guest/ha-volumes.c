@@ -2,9 +2,9 @@
 #include "core/guest/ha-volumes.h"
 
 #include "base/macro.h"
-#include "core/ha-store/identity.h"
-#include "core/ha-store/report.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/identity.h"
+#include "core/ha/store/report.h"
+#include "core/ha/store/store.h"
 #include "wire/volname.h"
 
 typedef struct Search {

@@ -10,7 +10,7 @@
 #include "core/guest/places.h"
 #include "core/guest/switch.h"
 #include "core/guest/volumes.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "wire/volname.h"
 

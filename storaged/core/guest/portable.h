@@ -2,7 +2,7 @@
 #pragma once
 /* Whether a libvirt domain could start on another node, and the copy of its definition that it would start from. */
 #include "core/guest/domain.h"
-#include "core/ha-store/report.h"
+#include "core/ha/store/report.h"
 #include "wire/guest.h"
 
 /* A domain of this node, with what it needs from the storages. */

@@ -18,7 +18,7 @@
 #include "core/guest/inventory.h"
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
-#include "core/ha-store/gate.h"
+#include "core/ha/store/gate.h"
 #include "host/guest-process.h"
 #include "wire/json-rows.h"
 

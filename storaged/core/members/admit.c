@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/fencing/power.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "core/members/address.h"
 #include "core/members/command.h"

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "cluster/membership.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/files.h"

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "cluster/membership.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/job/thread.h"
 #include "core/members/command.h"
 #include "core/members/conf.h"

@@ -2,7 +2,7 @@
 #include "core/monitor/monitor.h"
 
 #include "base/clock.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/monitor/notify-file.h"
 #include "core/monitor/problems.h"
 #include "core/storage/storage.h"

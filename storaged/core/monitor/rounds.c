@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/job/duty.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/monitor/alarms.h"
 #include "core/monitor/events.h"
 #include "core/monitor/group-problems.h"

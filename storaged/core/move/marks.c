@@ -5,7 +5,7 @@
 #include "core/config/config.h"
 #include "core/guest/guard.h"
 #include "core/move/outcome.h"
-#include "core/ha-store/survivor.h"
+#include "core/ha/store/survivor.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/lock.h"
 #include "core/volume/records.h"

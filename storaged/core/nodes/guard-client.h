@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Calls to this node's storaged-guard, whose rules are in core/ha/guard.h. Each may be repeated. -ENOTCONN: the guard
+ * Calls to this node's storaged-guard, whose rules are in core/ha/rules/guard.h. Each may be repeated. -ENOTCONN: the guard
  * does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call, guard_state_read() shows its
  * effect. `asked_usec` is now_usec() from before the records were read.
  */

@@ -2,7 +2,7 @@
 /* The plan: what a separation would do, and all that stands in its way. It changes nothing. */
 #include "cluster/membership.h"
 #include "core/fencing/upkeep.h"
-#include "core/ha-store/store.h"
+#include "core/ha/store/store.h"
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"

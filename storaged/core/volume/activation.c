@@ -12,7 +12,7 @@
 
 #include "base/log.h"
 #include "core/config/traits.h"
-#include "core/ha-store/fenceable.h"
+#include "core/ha/store/fenceable.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
 #include "core/volume/unleased.h"

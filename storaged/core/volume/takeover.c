@@ -20,7 +20,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
-#include "core/ha-store/survivor.h"
+#include "core/ha/store/survivor.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
 #include "wire/json-build.h"

@@ -2,7 +2,7 @@
 #pragma once
 /* A cluster at rest for the decisions of high availability: nodes n00, n01, …, on which all resources run in turn. */
 #include "base/macro.h"
-#include "core/ha/decide.h"
+#include "core/ha/rules/decide.h"
 
 #define S USEC_PER_SEC
 #define T0 (1000 * S)

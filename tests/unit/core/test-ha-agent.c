@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "core/failover/disks.h"
 #include "core/guest/portable.h"
-#include "core/ha-store/identity.h"
+#include "core/ha/failover/disks.h"
+#include "core/ha/store/identity.h"
 
 #define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
 #define XML(source, more) "<disk device='disk'><source " source "/>" more "</disk>"

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "core/ha/agent.h"
-#include "core/ha/command.h"
-#include "core/ha/plan.h"
+#include "core/ha/rules/agent.h"
+#include "core/ha/rules/command.h"
+#include "core/ha/rules/plan.h"
 #include "tests/unit/core/ha-fixture.h"
 
 #define THREE "vm: a\n\nvm: b\n\nvm: c\n"

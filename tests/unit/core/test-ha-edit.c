@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "core/ha/edit.h"
+#include "core/ha/rules/edit.h"
 
 #define PAIR(key_, value_) .pairs = &(struct storaged_pair) { key_, value_ }, .n_pairs = 1
 

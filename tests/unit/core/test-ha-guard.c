@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "core/ha/agent.h"
-#include "core/ha/guard.h"
+#include "core/ha/rules/agent.h"
+#include "core/ha/rules/guard.h"
 
 #define S USEC_PER_SEC
 #define T0 (1000 * S)

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* All nodes check first, so a refusal changes nothing. */
+#include "core/ha/failover/adopt.h"
+
+#include "cluster/membership.h"
+#include "core/ha/failover/runner.h"
+#include "core/nodes/everywhere.h"
+#include "wire/json-rows.h"
+
+typedef struct Adoption {
+        HaGuest guest;
+        bool is_dry_run;
+} Adoption;
+
+static void adoption_free(void *data)
+{
+        Adoption *a = data;
+
+        if (a)
+                ha_guest_deinit(&a->guest);
+        free(a);
+}
+
+static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO_JSON *answer = json_object_new_object();
+        json_object *storages = json_ensure(answer, "storages", json_object_new_array);
+        HaSighting seen = { 0 };
+        Adoption *a = data;
+        int r;
+
+        if (!a || !storages)
+                return error_oom(err);
+        r = a->guest.runner->find(j, &a->guest, false, &seen, err);
+        if (r >= 0)
+                r = a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err);
+        if (r < 0)
+                return r;
+        r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0)
+                                                               ?: json_add_uint(answer, "memory", profile.memory);
+        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++)
+                r = json_push_unique(storages, profile.storages.items[i]);
+        if (r < 0)
+                return error_oom(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        AUTO(freep) char *id = NULL;
+        Adoption *a;
+
+        if (ha_resource_id_parse(adoption->id, &id, &err) < 0) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        a = calloc(1, sizeof(*a));
+        if (a && (strlist_split(&volumes, adoption->volumes ?: "", ",") < 0 ||
+                  ha_guest_set(&a->guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
+                                                         .id = id,
+                                                         .domain = (char *) adoption->domain,
+                                                         .volumes = volumes }) < 0))
+                adoption_free(TAKE(a));
+        if (a)
+                a->is_dry_run = adoption->is_dry_run;
+        job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
+                  fn, userdata);
+}
+
+/* --- on the node that adds it */
+
+static int ask(Job *j, const HaSection *s, const StrList *nodes, bool is_dry_run, Answers *ret,
+               struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(freep) char *volumes = strlist_join(&s->volumes, ",");
+
+        everywhere_add_param(&form, "sid", s->id);
+        everywhere_add_param(&form, "dry-run", is_dry_run ? "1" : "0");
+        if (s->domain)
+                everywhere_add_param(&form, "domain", s->domain);
+        if (volumes && volumes[0])
+                everywhere_add_param(&form, "volumes", volumes);
+        if (!volumes || strbuf_error(&form) < 0)
+                return error_oom(err);
+        return job_ask(j, &(EverywhereCall) { (const char *const *) nodes->items, "POST", "/ha-adopt", form.data }, ret,
+                       err);
+}
+
+/* A unit exists on all nodes, and a domain on one. */
+static int choose(const HaSection *s, const Answers *answers, const NodeAnswer **ret, struct storaged_error *err)
+{
+        const char *key = s->type == HA_TYPE_UNIT ? "running" : "found";
+        const NodeAnswer *first = NULL;
+
+        for (const NodeAnswer *a = answers->items; a < answers->items + answers->n; a++) {
+                if (!json_get_bool(a->data, key, false))
+                        continue;
+                if (first)
+                        return error_set(err, -EINVAL,
+                                         "can't add %s: it is %s on nodes '%s' and '%s': %s on one of them", s->id,
+                                         s->type == HA_TYPE_UNIT ? "running" : "defined", first->node, a->node,
+                                         s->type == HA_TYPE_UNIT ? "stop it" : "run virsh undefine");
+                first = a;
+        }
+        if (!first && s->type == HA_TYPE_VM)
+                return error_set(err, -ENOENT, "can't add %s: no online node has a libvirt domain '%s'", s->id,
+                                 ha_resource_get_name(s));
+        *ret = first ?: answers->items;
+        return 0;
+}
+
+static int take_profile(const HaSection *s, json_object *answer, HaProfile *ret)
+{
+        json_object *storages = json_get(answer, "storages");
+        int r = 0;
+
+        ret->is_known = true;
+        ret->memory = json_get_uint(answer, "memory", 0);
+        ret->can_migrate = s->type == HA_TYPE_VM;
+        for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++)
+                r = strlist_adds(&ret->storages, json_object_get_string(json_get_row(storages, i)) ?: "");
+        return r;
+}
+
+int job_ha_adopt(Job *j, const HaSection *resource, HaProfile *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
+        AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
+        const NodeAnswer *chosen = NULL;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; r >= 0 && m < members + n; m++)
+                if (m->is_online || m->is_local)
+                        r = strlist_adds(&online, m->name);
+        if (r < 0)
+                return error_oom(err);
+        r = ask(j, resource, &online, true, &checked, err) ?: choose(resource, &checked, &chosen, err);
+        if (r < 0)
+                return r;
+        if (strlist_adds(&home, chosen->node) < 0 || (ret && take_profile(resource, chosen->data, ret) < 0))
+                return error_oom(err);
+        return resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
+}

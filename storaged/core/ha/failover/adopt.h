@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Checks that a guest could run on another node, before it becomes an HA resource. */
+#include "core/ha/store/report.h"
+
+/*
+ * Asks all online nodes, and turns the guest's autostart off. Uses only the type, id, domain and volumes of `resource`.
+ * `ret` is zeroed before, and may be NULL. -ENOENT: no node has the guest; -EINVAL: it can't fail over. Don't hold
+ * HA_LOCK, because this waits for libvirt.
+ */
+int job_ha_adopt(Job *j, const HaSection *resource, HaProfile *ret, struct storaged_error *err);
+
+/* One node's part of that. The texts are copied; `domain` and `volumes` may be NULL. */
+typedef struct HaAdoption {
+        const char *id, *domain, *volumes;
+        bool is_dry_run;
+} HaAdoption;
+
+/* Replies {"found", "running", "storages", "memory"}. */
+void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata);

@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Only a command announces a shutdown. The end of storaged never does, so a restart or an upgrade moves nothing. */
+#include "core/ha/failover/own-node.h"
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/options.h"
+#include "core/fencing/guard-watchdog.h"
+#include "core/fencing/roster.h"
+#include "core/ha/failover/agent.h"
+#include "core/ha/failover/can-fence.h"
+#include "core/ha/failover/resident.h"
+#include "core/ha/rules/guard.h"
+#include "core/ha/store/fenceable.h"
+#include "core/members/services.h"
+#include "host/guest-process.h"
+
+#define REBOOT_TIMEOUT_S 30
+#define POLL_USEC (200 * USEC_PER_MSEC)
+
+static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, struct storaged_error *err)
+{
+        return n->number == s->nodes[s->self].number ? 0 : job_ha_store_write_node(j, s, s->self, n, err);
+}
+
+/* Its guests run elsewhere by now, and writes of theirs may still wait in its kernel. */
+static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Resident *r;
+        int n;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_managed)
+                        resident_kill(r);
+        if (a->is_rebooting)
+                return 0;
+        log_error("%s: killing its HA guests, and rebooting", reason);
+        if (job_guard_condemn(j, &why) < 0)
+                log_warning("%s", why.text);
+        n = job_unit(j, "reboot", "system", REBOOT_TIMEOUT_S, NULL, err);
+        a->is_rebooting = n >= 0;
+        return n;
+}
+
+static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        HaNodeRecord n;
+        int r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        n = s.nodes[s.self];
+        *ret = ha_node_join(&n, a->boot_id, watchdog_s);
+        return write_if_raised(j, &s, &n, err);
+}
+
+/*
+ * The others go by the record, so it never promises a shorter timeout than the watchdog has: a longer one is written
+ * before it is set, and the watchdog is disarmed only after the record says so.
+ */
+static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned wanted_s, enum ha_join *ret,
+                struct storaged_error *err)
+{
+        HaAgent *a = job_get_core(j)->ha_agent;
+        unsigned real_s = 0;
+        uint64_t asked_usec;
+        int r = 0;
+
+        /* A node stays down until it reboots. It must not take the HA lock, which its reset would leave behind. */
+        if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
+                *ret = HA_JOIN_REBOOT;
+                return 0;
+        }
+        if (n->watchdog_s > 0 && wanted_s > n->watchdog_s && str_eq(n->boot_id, a->boot_id))
+                r = write_join(j, a, wanted_s, ret, err);
+        if (r >= 0 && wanted_s > 0)
+                r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, err);
+        asked_usec = now_usec();
+        if (r >= 0)
+                r = write_join(j, a, real_s, ret, err);
+        if (r >= 0 && *ret == HA_JOIN_RESUME && wanted_s == 0)
+                r = job_guard_arm(j, o->watchdog, 0, &real_s, err);
+        if (r >= 0 && *ret == HA_JOIN_RESUME)
+                r = job_guard_resume(j, asked_usec, err);
+        if (r >= 0)
+                a->armed_for_s = wanted_s;
+        return r;
+}
+
+/* More nodes, or a quorum device, may make the option too short. A node that then did not join would never thaw. */
+static unsigned choose_timeout(const Core *c, const FencingOptions *o)
+{
+        unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
+
+        return o->watchdog_s > least_s ? o->watchdog_s : least_s;
+}
+
+int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
+        HaAgent *a = c->ha_agent;
+        const HaNodeRecord *n = &s->nodes[s->self];
+        bool is_this_boot = str_eq(n->boot_id, a->boot_id);
+        enum ha_join result = HA_JOIN_WAIT;
+        unsigned wanted_s;
+        int r = job_roster_load_as(j, true, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
+
+        if (r < 0)
+                return r;
+        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &roster.options) : 0;
+        a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
+        if (is_this_boot && (n->state == HA_NODE_LEFT || (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT)))
+                return 0;
+        if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused && a->armed_for_s == wanted_s &&
+            n->watchdog_s == guard.timeout_s)
+                return 1;
+        r = join(j, n, &roster.options, wanted_s, &result, err);
+        if (r < 0)
+                return r;
+        a->has_joined = true;
+        if (result == HA_JOIN_RESUME) {
+                a->ask_storages_usec = 0;
+                duty_want(c, &ha_can_fence_duty, 0);
+                duty_want(c, &ha_agent_duty, 0);
+        }
+        return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
+}
+
+/* Without HA, nobody would clear the flag. */
+static int retire(Job *j, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
+                ?: job_guard_set_fenceable(j, false, err) ?: job_guard_retire(j, err);
+}
+
+/* dlm_controld ends with Corosync, and does not start again while the kernel has the lockspaces that it left. */
+static bool has_abandoned_lockspaces(const Core *c)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL, *pid_file = NULL;
+
+        return str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) >= 0 &&
+               str_printf(&pid_file, "%s/run/dlm_controld/dlm_controld.pid", c->paths.root) >= 0 &&
+               fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
+}
+
+/* When a lost node returns, the others' DLM kills its Corosync before it can read that it is down. */
+int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        Core *c = job_get_core(j);
+
+        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || !guard.is_paused || guard.timeout_s == 0 ||
+            c->ha_agent->is_stopping || !has_abandoned_lockspaces(c))
+                return 0;
+        return reboot_fenced(j, c->ha_agent, "this node has lost the cluster, and DLM can't rejoin it", err);
+}
+
+int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
+
+        if (s->orphans.n > 0) { /* their records still promise that they are guarded */
+                duty_want(job_get_core(j), &ha_use_duty, 0);
+                return r;
+        }
+        VEC_EACH (g, &guard.guests) {
+                int i = ha_policy_find_resource(&s->policy, g->id);
+
+                if (r >= 0 && (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
+                        r = job_guard_forget(j, g->id, err);
+        }
+        return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : r;
+}
+
+/* --- shutdown */
+
+/* An invalid one was reported when the file was read. */
+static enum ha_shutdown_policy get_policy(json_object *options)
+{
+        enum ha_shutdown_policy policy = HA_POLICY_CONDITIONAL;
+        char text[64];
+
+        (void) snprintf(text, sizeof(text), "shutdown_policy=%s",
+                        json_get_string(json_get(options, "ha"), "shutdown_policy") ?: "conditional");
+        (void) ha_shutdown_policy_parse(text, &policy);
+        return policy;
+}
+
+static int announce(Job *j, bool is_reboot, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO_JSON *options = NULL;
+        HaNodeRecord n;
+        int r = job_read_options(j, &options, err) ?: job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        n = s.nodes[s.self];
+        if (!str_eq(n.boot_id, job_get_core(j)->ha_agent->boot_id) || n.state != HA_NODE_UP)
+                return error_set(err, -ENOLINK, "it has not joined in this boot");
+        ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
+        log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
+        return write_if_raised(j, &s, &n, err);
+}
+
+static const Resident *find_active(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_managed && (r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT)))
+                        return r;
+        return NULL;
+}
+
+static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        if (announce(j, is_reboot, &why) < 0) {
+                log_warning("can't announce this node's shutdown: %s", why.text);
+                a->is_stopping = true;
+        }
+        duty_want(c, &ha_agent_duty, 0);
+        while (r >= 0 && (!a->is_stopping || find_active(a))) {
+                if (!a->is_stopping && (!membership_is_quorate(c->members) || !ha_is_used(c) || a->is_rebooting)) {
+                        a->is_stopping = true;
+                        duty_want(c, &ha_agent_duty, 0);
+                }
+                r = job_sleep(j, POLL_USEC, err);
+        }
+        return r;
+}
+
+static int leave(Job *j, HaAgent *a, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Core *c = job_get_core(j);
+        unsigned timeout_s;
+        HaNodeRecord n;
+        int r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        n = s.nodes[s.self];
+        if (!str_eq(n.boot_id, a->boot_id) || !ha_node_is_stopping(&n))
+                return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
+                                 c->node);
+        if (find_active(a) || guest_process_any_qemu(c->paths.root))
+                return error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
+                                 c->node);
+        ha_node_leave(&n);
+        return write_if_raised(j, &s, &n, err) ?: job_roster_load(j, &roster, err)
+                                               ?: job_guard_arm(j, roster.options.watchdog, 0, &timeout_s, err);
+}
+
+static int shut_down_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        enum ha_shutdown_phase phase = *(const enum ha_shutdown_phase *) data;
+        Core *c = job_get_core(j);
+        HaAgent *a = ha_is_used(c) ? ha_agent_get(c) : NULL;
+
+        (void) ret;
+        if (!a)
+                return ha_is_used(c) ? error_oom(err) : 0;
+        return phase == HA_PHASE_LEAVE ? leave(j, a, err) : stop_guests(j, a, phase == HA_PHASE_REBOOT, err);
+}
+
+void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata)
+{
+        static enum ha_shutdown_phase phases[] = { HA_PHASE_POWEROFF, HA_PHASE_REBOOT, HA_PHASE_LEAVE };
+
+        job_begin(c,
+                  &(JobSpec) { .name = "hashutdown",
+                               .id = c->node,
+                               .has_task = true,
+                               .run = shut_down_run,
+                               .data = &phases[phase] },
+                  fn, userdata);
+}

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* This node's own record: it joins, returns, and shuts down. */
+#include "core/ha/store/store.h"
+
+/* Joins if `s` shows a need to. 1: the node may work on its guests by `s`; 0: not now. */
+int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err);
+/* Without quorum: reboots a paused node that could never join again. */
+int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err);
+/* The guard forgets the guests that HA no longer manages, and gives the watchdog back after the last resource. */
+int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err);

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The nodes' clocks are not compared: a node is alive while its file keeps changing. */
+#include "core/ha/failover/presence.h"
+
+#include "cluster/membership.h"
+#include "core/fencing/locks.h"
+#include "core/fencing/roster.h"
+#include "core/fencing/upkeep.h"
+#include "core/ha/failover/manager.h"
+#include "core/ha/store/store.h"
+#include "core/job/record.h"
+
+#define BEAT_USEC (3 * USEC_PER_SEC)
+#define SILENCE_USEC (10 * USEC_PER_SEC)
+
+typedef struct HaPresence {
+        json_object *beats;  /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
+        json_object *seen;   /* {SUBJECT: {"value", "usec"}} */
+        json_object *fenced; /* core/nodes/fenced.h */
+        uint64_t alive;      /* a bit for each member, to notice changes */
+        uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
+} HaPresence;
+
+void ha_presence_close(Core *c)
+{
+        HaPresence *p = TAKE(c->ha);
+
+        if (p) {
+                json_object_put(p->beats);
+                json_object_put(p->seen);
+                json_object_put(p->fenced);
+        }
+        free(p);
+}
+
+static json_object *get_beat(const Core *c, const char *node)
+{
+        return c->ha ? json_get(c->ha->beats, node) : NULL;
+}
+
+/* Nobody can write while the members change, and silence counts only up to this node's last reading. */
+bool ha_presence_is_alive(const Core *c, const char *node)
+{
+        uint64_t heard = json_get_uint(get_beat(c, node), "heard", 0);
+
+        if (heard == 0 || !roster_is_online(c, node))
+                return false;
+        return (heard > c->ha->members_usec ? heard : c->ha->members_usec) + SILENCE_USEC > c->ha->read_usec;
+}
+
+uint64_t ha_presence_get_beat(const Core *c, const char *node)
+{
+        return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
+}
+
+/* A manager stays in office, because a new one starts each wait again. */
+static const char *choose_among(const Core *c, bool is_fenced)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        const char *first = NULL;
+
+        for (size_t i = 0; membership_is_majority(c->members) && i < n; i++) {
+                const char *node = members[i].name;
+
+                if (!ha_presence_is_alive(c, node) || fenced_has(c->ha->fenced, node) != is_fenced)
+                        continue;
+                if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
+                        return node;
+                first = first ?: node;
+        }
+        return first;
+}
+
+/* A fenced node is the last resort: it can switch the power and raise alarms, but can neither fence nor unfence. */
+const char *ha_presence_get_manager(const Core *c)
+{
+        return choose_among(c, false) ?: choose_among(c, true);
+}
+
+uint64_t ha_presence_get_manager_usec(const Core *c)
+{
+        return c->ha ? c->ha->manager_usec : 0;
+}
+
+uint64_t ha_presence_get_cold_start(const Core *c)
+{
+        return c->ha ? c->ha->cold_start_usec : 0;
+}
+
+uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
+{
+        json_object *o = c->ha ? json_ensure(c->ha->seen, subject, json_object_new_object) : NULL;
+        uint64_t now = now_usec();
+
+        if (json_get(o, "value") && json_get_uint(o, "value", 0) == value)
+                return json_get_uint(o, "usec", now);
+        if (json_add_uint(o, "usec", now) >= 0)
+                (void) json_add_uint(o, "value", value); /* else it counts as new the next time, too */
+        return now;
+}
+
+static void elect(Core *c)
+{
+        HaPresence *p = c->ha;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        bool is_manager = str_eq(ha_presence_get_manager(c), c->node), was_manager = p->manager_usec > 0;
+        uint64_t alive = 0;
+
+        for (size_t i = 0; i < n; i++) {
+                alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
+                /* A node that has left the majority has lost the office, whatever its last sign of life says. */
+                if (membership_is_majority(c->members) && !members[i].is_online && get_beat(c, members[i].name))
+                        json_object_object_del(get_beat(c, members[i].name), "manager");
+        }
+        if (is_manager != was_manager)
+                p->manager_usec = is_manager ? now_usec() : 0;
+        if (is_manager != was_manager || (is_manager && alive != p->alive))
+                duty_want(c, &ha_manager_duty, 0);
+        if (is_manager != was_manager) /* the others learn it from the sign of life */
+                duty_want(c, &ha_presence_duty, 0);
+        p->alive = alive;
+}
+
+static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+        uint64_t began = now_usec();
+        int r = job_record_list(j, RECORD_HA_BEAT, &list, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (beat, &list) {
+                json_object *last = json_get(p->beats, beat->name);
+
+                if (!beat->data || json_get_uint(last, "usec", 0) == json_get_uint(beat->data, "usec", 0))
+                        continue;
+                if (json_add_uint(beat->data, "heard", now_usec()) < 0 ||
+                    json_add(p->beats, beat->name, json_object_get(beat->data)) < 0)
+                        return error_oom(err);
+        }
+        p->read_usec = began;
+        return 0;
+}
+
+/* A damaged record must not stop the election, so the previous list is kept. */
+static void read_fenced(Job *j, HaPresence *p)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *record = NULL;
+
+        if (job_record_read(j, RECORD_FENCED, NULL, &record, &ignored) < 0)
+                return;
+        json_object_put(p->fenced);
+        p->fenced = json_object_get(json_get(record, "nodes"));
+}
+
+static int write_beat(Job *j, HaPresence *p, struct storaged_error *err)
+{
+        AUTO_JSON *self = NULL, *beat = json_object_new_object();
+        const Core *c = job_get_core(j);
+        const char *last_boot = json_get_string(get_beat(c, c->node), "boot");
+        int r = roster_make_record(false, &self);
+
+        if (r < 0)
+                return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
+        if (last_boot && !str_eq(last_boot, json_get_string(self, "boot")))
+                p->cold_start_usec = now_usec();
+        if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
+            json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
+            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0)
+                return error_oom(err);
+        return job_record_write(j, RECORD_HA_BEAT, c->node, beat, NULL, err);
+}
+
+static int open_presence(Core *c)
+{
+        if (c->ha)
+                return 0;
+        c->ha = calloc(1, sizeof(*c->ha));
+        if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->seen = json_object_new_object()))
+                return 0;
+        ha_presence_close(c);
+        return -ENOMEM;
+}
+
+/* They would stop every failover until they expire. A node that never had a sign of life runs an older release. */
+static int break_locks_of_silent(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && get_beat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
+                    strlist_adds(&silent, m->name) < 0)
+                        return error_oom(err);
+        for (size_t i = 0; r >= 0 && i < silent.n; i++)
+                r = job_locks_break_hung(j, silent.items[i], err);
+        return r;
+}
+
+static int beat(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
+                if (!c->ha)
+                        return 0;
+                ha_presence_close(c);
+                membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
+                duty_want(c, &ha_manager_duty, 0); /* it ends its tasks */
+                return 0;
+        }
+        if (open_presence(c) < 0)
+                return error_oom(err);
+        if (!membership_is_majority(c->members))
+                return 0;
+        duty_want(c, &ha_presence_duty, BEAT_USEC);
+        r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: write_beat(j, c->ha, err)
+                ?: read_beats(j, c->ha, err);
+        if (r < 0)
+                return r;
+        read_fenced(j, c->ha);
+        elect(c);
+        return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        if (c->is_stopping || (!c->ha && !ha_is_used(c)))
+                return;
+        if (c->ha && e->trigger == DUTY_ON_MEMBERS) {
+                c->ha->members_usec = now_usec();
+                elect(c);
+        }
+        duty_want(c, &ha_presence_duty, 0);
+}
+
+const Duty ha_presence_duty = {
+        .name = "ha",
+        .id = "presence",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("ha/resources.cfg"),
+        .on_event = on_event,
+        .run = beat,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = BEAT_USEC,
+        .failure = "HA: can't give a sign of life",
+        .is_vital = true,
+};

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What libvirt, systemd and their users ask of the agent. */
+#include "base/macro.h"
+#include "core/ha/failover/admin.h"
+#include "core/ha/failover/agent.h"
+#include "core/ha/failover/resident.h"
+#include "core/ha/store/gate.h"
+#include "core/migration/migration.h"
+
+#define SERVICE ".service"
+
+/* By the name that job_ha_gate() takes. Borrowed, or NULL. */
+static Resident *find(const Core *c, const char *name)
+{
+        Resident *r = resident_find(c, name);
+
+        if (!r && c->ha_agent)
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        if (resident_is_domain(r) && str_eq(r->guest.name, name))
+                                break;
+        return r;
+}
+
+static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Resident *r = find(c, name);
+        int n;
+
+        if (!r)
+                return job_ha_gate(j, name, entry, err);
+        r->n_at_gate++;
+        n = job_ha_gate(j, name, entry, err);
+        r->n_at_gate--;
+        r->is_stale = r->is_admitted = true;
+        if (!r->is_busy) /* else the end of its job wakes the agent */
+                duty_want(c, &ha_agent_duty, 0);
+        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
+                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
+                                 c->node);
+        return n;
+}
+
+static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        bool is_incoming = name && migration_get_role(c, name) == MIGRATION_TARGET;
+        int r;
+
+        (void) ret;
+        if (!name)
+                return error_oom(err);
+        /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
+        r = admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err);
+        if (r >= 0 || r == -EPERM)
+                return r;
+        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
+        return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
+                                                                                             : r;
+}
+
+/* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */
+static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *id = NULL, *other = NULL;
+        int r = name ? str_printf(&id, "unit:%s", (char *) name) : -ENOMEM;
+
+        (void) ret;
+        if (r >= 0)
+                r = str_ends_with(id, SERVICE) ? str_printf(&other, "%.*s", (int) (strlen(id) - strlen(SERVICE)), id)
+                                               : str_printf(&other, "%s" SERVICE, id);
+        return r < 0 ? error_oom(err) : admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
+}
+
+void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
+{
+        job_begin(c,
+                  &(JobSpec) { .name = "hagate",
+                               .id = name,
+                               .run = type == HA_TYPE_UNIT ? admit_unit : admit_domain,
+                               .data = strdup(name),
+                               .free_data = free },
+                  fn, userdata);
+}
+
+/* --- migrations */
+
+static int has_guest(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        return r < 0 ? r : i != HA_NONE && ha_store_is_managed(&s, i);
+}
+
+static int request_migration(Job *j, const char *name, const char *target, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO_JSON *answer = NULL;
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        if (r < 0)
+                return r;
+        if (i == HA_NONE)
+                return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
+        job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
+        return job_ha_move(j, s.policy.resources[i].section->id, target, true, &answer, err);
+}
+
+static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
+{
+        return admit(j, name, HA_ENTRY_INCOMING, err);
+}
+
+void ha_agent_open(void)
+{
+        static const GuestManager manager = { has_guest, request_migration, admit_arrival };
+
+        migration_set_manager(&manager);
+}

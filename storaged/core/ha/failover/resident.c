@@ -1,0 +1,581 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A job that fails is repeated after a pause, and has answered nothing. A step that fails is an answer: the job
+ * succeeds, and the manager decides about another try.
+ */
+#include "core/ha/failover/resident.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/param.h>
+#include <sys/syscall.h>
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/guest/portable.h"
+#include "core/ha/failover/admin.h"
+#include "core/ha/failover/agent.h"
+#include "core/ha/failover/disks.h"
+#include "core/ha/store/gate.h"
+#include "core/migration/migration.h"
+#include "core/nodes/guard-client.h"
+
+#define RETRY_USEC (2 * USEC_PER_SEC)
+#define POLL_USEC (100 * USEC_PER_MSEC)
+#define STOP_TIMEOUT_S 60
+#define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
+#define KILL_WAIT_USEC (20 * USEC_PER_SEC)
+
+Resident *resident_find(const Core *c, const char *id)
+{
+        return c->ha_agent ? strmap_get(&c->ha_agent->by_id, id) : NULL;
+}
+
+const char *resident_find_other_id(const Core *c, const char *guest)
+{
+        const Resident *r;
+
+        if (!c->ha_agent || !guest)
+                return NULL;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                const char *id = str_skip(r->guest.id, "vm:");
+
+                if (str_eq(id, guest))
+                        return r->guest.name;
+                if (id && str_eq(r->guest.name, guest))
+                        return id;
+        }
+        return NULL;
+}
+
+Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource)
+{
+        Resident *r = calloc(1, sizeof(*r));
+
+        if (!r || ha_guest_set(&r->guest, resource) < 0) {
+                free(r);
+                return NULL;
+        }
+        r->core = c;
+        r->is_stale = true;
+        LIST_INSERT_HEAD(&a->residents, r, entry);
+        strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
+        return r;
+}
+
+void resident_free(HaAgent *a, Resident *r)
+{
+        LIST_REMOVE(r, entry);
+        strmap_remove(&a->by_id, &r->by_id);
+        (void) sd_event_source_disable_unref(r->end);
+        ha_guest_deinit(&r->guest);
+        free(r->target);
+        free(r->error);
+        free(r->logged);
+        free(r);
+}
+
+bool resident_is_domain(const Resident *r)
+{
+        return r->guest.runner == &ha_domain_runner;
+}
+
+bool resident_has_namesake(const Resident *r)
+{
+        return r->identity == HA_IDENTITY_NAMESAKE;
+}
+
+static bool differs(FsSeen now, const FsSeen *before)
+{
+        return now.inode != 0 && memcmp(&now, before, sizeof(now)) != 0;
+}
+
+static bool has_changed(const Resident *r)
+{
+        return differs(ha_domain_look(r->core, r->guest.name), &r->synced);
+}
+
+bool resident_needs_sync(const Resident *r)
+{
+        if (resident_has_namesake(r))
+                return false;
+        if (!resident_is_domain(r))
+                return r->is_owner && r->is_managed && r->has_new_config;
+        return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
+               r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
+               (has_changed(r) || (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
+               migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
+}
+
+/* --- its process */
+
+static int on_end(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        Resident *r = userdata;
+
+        (void) fd, (void) events;
+        r->is_stale = true;
+        duty_want(r->core, &ha_agent_duty, 0);
+        return sd_event_source_set_enabled(source, SD_EVENT_OFF);
+}
+
+static bool is_alive(const Resident *r)
+{
+        return r->end && poll(&(struct pollfd) { sd_event_source_get_io_fd(r->end), POLLIN }, 1, 0) == 0;
+}
+
+void resident_kill(const Resident *r)
+{
+        if (r->end)
+                (void) syscall(SYS_pidfd_send_signal, sd_event_source_get_io_fd(r->end), SIGKILL, NULL, 0);
+}
+
+static int track(Resident *r, pid_t pid, struct storaged_error *err)
+{
+        AUTO(closep) int fd = pid > 0 ? (int) syscall(SYS_pidfd_open, pid, 0) : -EBADF;
+        int n = fd >= 0 || pid <= 0 || errno == ESRCH ? 0 : -errno;
+
+        r->end = sd_event_source_disable_unref(r->end);
+        r->pid = 0;
+        if (fd >= 0)
+                n = sd_event_add_io(r->core->event, &r->end, fd, EPOLLIN, on_end, r);
+        if (n < 0)
+                return error_set(err, n, "can't watch process %d of %s: %s", pid, r->guest.id, strerror(-n));
+        if (fd < 0)
+                return 0;
+        (void) sd_event_source_set_io_fd_own(r->end, true);
+        (void) TAKE_FD(fd);
+        r->pid = pid;
+        /* A guest that an earlier storaged has reported as running has not just started. */
+        r->started_usec = !r->is_known && r->outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
+        return 0;
+}
+
+/* A start that has passed the gate since the search began must stay known to the guard. */
+static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        const char *cgroup = seen->cgroup[0] ? seen->cgroup : NULL;
+        const GuardGuest *known = NULL;
+        int n = r->is_managed ? guard_state_read(r->core->paths.root, &guard, err) : 0;
+
+        if (n < 0 || !r->is_managed)
+                return n;
+        VEC_EACH (g, &guard.guests)
+                if (str_eq(g->id, r->guest.id))
+                        known = g;
+        if (r->pid == 0)
+                return known && !r->is_starting && !r->is_admitted && r->n_at_gate == 0
+                               ? job_guard_forget(j, r->guest.id, err)
+                               : 0;
+        if (known && !known->is_starting && (cgroup ? str_eq(known->cgroup, cgroup) : known->pid == r->pid))
+                return 0;
+        return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
+}
+
+/* It may reach the disk through a link or a pool. Only libvirt can tell, which the gate can't ask from its hook. */
+static bool writes_to_guest(Job *j, const Resident *r)
+{
+        AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
+
+        if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
+            r->guest.runner->list_volumes(j, &r->guest, &written, NULL, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < written.n; i++)
+                if (strlist_has(&shared, written.items[i]))
+                        return true;
+        return false;
+}
+
+/* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
+static int identify(Job *j, Resident *r, struct storaged_error *err)
+{
+        const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = job_ha_identify(j, r->guest.id, r->guest.name, r->is_owner ? &r->record : NULL, &why);
+
+        if (n < 0)
+                return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+        if (n == HA_IDENTITY_NAMESAKE && writes_to_guest(j, r))
+                n = HA_IDENTITY_COPY;
+        r->uuid = uuid;
+        r->identity = (enum ha_identity) n;
+        if (resident_has_namesake(r))
+                definition_forget(r->core, r->guest.id);
+        return 0;
+}
+
+/* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
+static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
+{
+        int n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
+
+        if (n >= 0 && resident_is_domain(r))
+                n = identify(j, r, err);
+        if (n >= 0 && resident_has_namesake(r)) {
+                *seen = (HaSighting) { 0 };
+                r->is_starting = r->is_defined = false;
+                return track(r, 0, err) ?: tell_guard(j, r, seen, err);
+        }
+        if (n >= 0 && (!is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
+                n = track(r, seen->pid, err);
+        if (n < 0)
+                return n;
+        r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
+        if (resident_is_domain(r))
+                r->is_defined = ha_domain_look(r->core, r->guest.name).inode != 0;
+        return is_thorough || r->pid > 0 ? tell_guard(j, r, seen, err) : 0;
+}
+
+static int refresh(Job *j, Resident *r, struct storaged_error *err)
+{
+        return find(j, r, true, &(HaSighting) { 0 }, err);
+}
+
+static int wait_for_end(Job *j, const Resident *r, uint64_t deadline, struct storaged_error *err)
+{
+        int n = 0;
+
+        while (n >= 0 && is_alive(r) && now_usec() < deadline)
+                n = job_sleep(j, POLL_USEC, err);
+        return n;
+}
+
+/* --- steps */
+
+static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_error *why)
+{
+        r->answered = r->record.order;
+        r->outcome = outcome;
+        r->ran_usec = 0;
+        free(r->error);
+        r->error = why ? strdup(why->text) : NULL;
+        if (why)
+                log_warning("%s: %s", r->guest.id, why->text);
+        return 0;
+}
+
+static int synchronize(Job *j, Resident *r, struct storaged_error *err)
+{
+        FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
+        int n;
+
+        if (resident_has_namesake(r))
+                return error_set(err, -EEXIST,
+                                 "node '%s' has another domain named '%s': rename it with virsh domrename",
+                                 r->core->node, r->guest.name);
+        /* libvirt refuses the cluster's definition while another UUID has its name. */
+        if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
+                n = r->guest.runner->undefine(j, &r->guest, err);
+                if (n < 0)
+                        return n;
+                r->identity = HA_IDENTITY_UNKNOWN;
+        }
+        n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
+        if (n < 0)
+                return n;
+        r->synced = before;
+        r->profiled = live;
+        r->has_new_config = false;
+        return 0;
+}
+
+static int clean_up(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        /* The next owner asks for what is still held here. */
+        if (r->pid == 0 && !r->is_starting && r->guest.runner->clean_up &&
+            r->guest.runner->clean_up(j, &r->guest, &why) < 0)
+                log_warning("%s: %s", r->guest.id, why.text);
+        return job_check_stop(j, err);
+}
+
+static int report(Job *j, Resident *r, struct storaged_error *err)
+{
+        bool is_moving = r->record.state == HA_STATE_MIGRATE || r->record.state == HA_STATE_RELOCATE;
+        bool is_optional = r->record.is_guarded;
+        int n = 0;
+
+        /* Once the cluster has the definition, a libvirtd that is down must not keep the guest here. */
+        if (!is_moving || resident_needs_sync(r))
+                n = synchronize(j, r, err);
+        if (n < 0 && (!is_optional || n == -ECANCELED))
+                return n;
+        n = find(j, r, false, &(HaSighting) { 0 }, err);
+        return n < 0 ? n : answer(r, r->pid > 0 ? HA_OUTCOME_RUNNING : HA_OUTCOME_STOPPED, NULL);
+}
+
+/* QEMU's words for a lock that could not be seen before: on a file that is no volume, or in NFS's grace period. */
+static bool is_image_locked(const struct storaged_error *why)
+{
+        return strstr(why->text, "Is another process using the image") || strstr(why->text, "Failed to get \"") ||
+               strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
+}
+
+static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
+        const HaRunner *runner = r->guest.runner;
+
+        if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
+                return HA_OUTCOME_FAILED;
+        if (job_ha_disks_take(j, &volumes, &active, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
+            job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+                return HA_OUTCOME_BLOCKED;
+        /* It starts without these, but needs them to merge an overlay. */
+        if (job_ha_disks_take(j, &kept, &active, why) < 0)
+                job_log(j, "warning: %s", why->text);
+        if (runner->start(j, &r->guest, &active, why) < 0)
+                return is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
+        (void) error_set(why, -ESRCH, "it has ended right after its start");
+        return HA_OUTCOME_FAILED; /* unless it has a process */
+}
+
+static int start(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        enum ha_outcome failure = try_start(j, r, &why);
+        int n;
+
+        r->is_stale = r->is_admitted = false; /* the gate has asked for the search that follows */
+        n = job_check_stop(j, err) ?: refresh(j, r, err) ?: clean_up(j, r, err);
+        if (n < 0 || r->is_starting)
+                return n;
+        if (r->pid > 0)
+                return answer(r, HA_OUTCOME_RUNNING, NULL);
+        job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
+                why.text);
+        return answer(r, failure, &why);
+}
+
+/* libvirt takes many seconds to end a process that is stopped, so the signal comes first. */
+static int kill_copy(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        resident_kill(r);
+        if (r->guest.runner->kill(j, &r->guest, &why) < 0)
+                job_log(j, "warning: %s", why.text);
+        return wait_for_end(j, r, now_usec() + KILL_WAIT_USEC, err);
+}
+
+static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_error *err)
+{
+        uint64_t deadline = now_usec() + timeout_s * USEC_PER_SEC;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = 0;
+
+        while (n >= 0 && is_alive(r) && now_usec() < deadline) {
+                if (r->guest.runner->shut_down(j, &r->guest, MAX((deadline - now_usec()) / USEC_PER_SEC, 1), &why) < 0)
+                        job_log(j, "warning: %s", why.text);
+                n = wait_for_end(j, r, MIN(deadline, now_usec() + ASK_AGAIN_USEC), err);
+        }
+        if (n >= 0 && is_alive(r)) {
+                job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
+                n = kill_copy(j, r, err);
+        }
+        return n < 0 ? n : refresh(j, r, err) ?: clean_up(j, r, err);
+}
+
+static int stop(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n;
+
+        if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
+                return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
+        n = end_copy(j, r, r->record.stop_timeout_s >= 0 ? (unsigned) r->record.stop_timeout_s : STOP_TIMEOUT_S, err);
+        /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
+        if (n < 0 || r->is_starting || r->core->ha_agent->is_stopping)
+                return n;
+        if (r->pid == 0)
+                return answer(r, HA_OUTCOME_STOPPED, NULL);
+        (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);
+        return answer(r, HA_OUTCOME_FAILED, &why);
+}
+
+/* Until the manager knows the new owner, it would not recover the guest from there. */
+static void on_taken(void *resident)
+{
+        Resident *r = resident;
+
+        r->moved_usec = r->moved_usec ?: now_usec();
+        (void) answer(r, HA_OUTCOME_MOVED, NULL);
+        duty_want(r->core, &ha_agent_duty, 0);
+}
+
+static int migrate(Job *j, Resident *r, struct storaged_error *err)
+{
+        const MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken,
+                                           .userdata = r };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        enum migration_outcome outcome = MIGRATION_STAYED;
+        int n = 0, result = synchronize(j, r, &why);
+
+        if (result >= 0)
+                result = job_migrate_guest(j, &request, &outcome, &why);
+        job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
+        while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
+                n = job_sleep(j, POLL_USEC, err);
+        if (n >= 0)
+                n = refresh(j, r, err);
+        if (n < 0 || outcome == MIGRATION_MOVED)
+                return n < 0 ? n : answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
+        job_log(j, "the migration has failed: %s", why.text);
+        if (outcome == MIGRATION_UNSETTLED && r->pid == 0)
+                return 0; /* the target may still resume it; the agent reports when its patience has ended */
+        return answer(r, r->pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
+}
+
+static int discard(Job *j, Resident *r, struct storaged_error *err)
+{
+        return job_migration_abandon(j, r->guest.name, err) ?: refresh(j, r, err);
+}
+
+static int evict(Job *j, Resident *r, struct storaged_error *err)
+{
+        int n = resident_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
+
+        if (n < 0 || resident_has_namesake(r))
+                return n;
+        if (resident_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
+                return error_set(err, -ENODATA,
+                                 "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
+                                 "remove or rename that",
+                                 r->guest.name);
+        n = r->pid > 0 ? kill_copy(j, r, err) : 0;
+        log_info("%s belongs to another node: removing it here", r->guest.id);
+        if (n >= 0 && resident_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
+                n = job_migration_abandon(j, r->guest.name, err);
+        if (n >= 0 && r->guest.runner->undefine)
+                n = r->guest.runner->undefine(j, &r->guest, err);
+        if (n >= 0)
+                n = refresh(j, r, err) ?: clean_up(j, r, err);
+        if (n >= 0 && (r->pid > 0 || (resident_is_domain(r) && r->is_defined)))
+                return error_set(err, -EBUSY, "it belongs to another node, but can't be removed here");
+        return n;
+}
+
+/* --- looking */
+
+static int request_stopped(Job *j, const char *id, struct storaged_error *err)
+{
+        static const struct storaged_pair pair = { "state", "stopped" };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, n = job_ha_store_load_one(j, id, &s, &i, err);
+
+        if (n < 0 || i == HA_NONE || s.policy.resources[i].section->request != HA_REQUEST_STARTED)
+                return n;
+        return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, err);
+}
+
+static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
+{
+        bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
+        int n = clean_up(j, r, err);
+
+        if (n < 0 || r->core->ha_agent->is_stopping)
+                return n;
+        if (is_current && seen->is_destroyed && r->record.state == HA_STATE_STARTED) {
+                log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);
+                n = request_stopped(j, r->guest.id, err);
+        }
+        if (n < 0)
+                return n;
+        r->outcome = r->record.state == HA_STATE_STARTED ? HA_OUTCOME_ENDED : HA_OUTCOME_STOPPED;
+        r->ran_usec = started_usec > 0 ? now_usec() - started_usec : (uint64_t) INT32_MAX * USEC_PER_SEC;
+        return 0;
+}
+
+static int check_leases(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        enum ha_disks_place place = HA_DISKS_FREE;
+        int n = 0;
+
+        if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !resident_is_domain(r)))
+                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err)
+                            ?: job_ha_disks_locate(j, &volumes, &place, err);
+        r->is_held_here = place == HA_DISKS_HERE;
+        r->is_held_elsewhere = place == HA_DISKS_ELSEWHERE;
+        return n;
+}
+
+static int look(Job *j, Resident *r, struct storaged_error *err)
+{
+        bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
+        uint64_t started_usec = r->started_usec;
+        HaSighting seen = { 0 };
+        int n;
+
+        r->is_stale = r->is_admitted = false;
+        n = find(j, r, is_thorough, &seen, err);
+        if (n >= 0 && r->pid == 0 && !r->is_starting && r->outcome == HA_OUTCOME_RUNNING)
+                n = take_end(j, r, &seen, started_usec, err);
+        /* Its start had passed the gate before it became a resource. */
+        if (n >= 0 && r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && r->record.state == HA_STATE_STOPPED)
+                r->answered = 0;
+        if (n >= 0)
+                n = check_leases(j, r, err);
+        if (n < 0) {
+                r->is_stale = true;
+                return n;
+        }
+        r->is_known = true;
+        return resident_needs_sync(r) ? synchronize(j, r, err) : 0;
+}
+
+/* --- the job */
+
+static const struct {
+        const char *name;
+        int (*run)(Job *j, Resident *r, struct storaged_error *err);
+        bool has_task;
+} steps[] = {
+        [HA_STEP_WAIT] = { "halook", look },
+        [HA_STEP_REPORT] = { "hareport", report },
+        [HA_STEP_START] = { "hastart", start, true },
+        [HA_STEP_STOP] = { "hastop", stop, true },
+        [HA_STEP_MIGRATE] = { "hamigrate", migrate, true },
+        [HA_STEP_DISCARD] = { "hadiscard", discard },
+        [HA_STEP_EVICT] = { "haevict", evict },
+};
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Resident *r = data;
+        int n = steps[r->step].run(j, r, err);
+
+        (void) ret;
+        if (n >= 0 && steps[r->step].has_task && r->answered == r->record.order && r->error)
+                return error_set(err, -ECHILD, "%s", r->error); /* only for the task's log */
+        return n;
+}
+
+static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Resident *r = userdata;
+        bool has_failed = err && err->code != -ECHILD;
+
+        (void) reply;
+        r->is_busy = false;
+        r->is_stale |= has_failed;
+        r->retry_usec = has_failed ? now_usec() + RETRY_USEC : r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
+        if (has_failed && err->code != -ECANCELED && !str_eq(r->logged, err->text))
+                log_warning("%s: %s", r->guest.id, err->text);
+        if (r->step != HA_STEP_WAIT || has_failed)
+                (void) str_set(&r->logged, has_failed ? err->text : NULL);
+        duty_want(r->core, &ha_agent_duty, 0);
+}
+
+void resident_begin(Resident *r, enum ha_step step)
+{
+        r->is_busy = true;
+        r->step = step;
+        job_begin(r->core,
+                  &(JobSpec) { steps[step].name, r->guest.id, .has_task = steps[step].has_task, .is_sync = true,
+                               .run = run, .data = r },
+                  on_done, r);
+}

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The agent's state: what this node has of each resource, and the one job that works on it. */
+#include "base/strmap.h"
+#include "core/ha/failover/runner.h"
+#include "core/ha/rules/agent.h"
+#include "core/ha/store/identity.h"
+
+typedef struct Resident {
+        Core *core;
+        LIST_ENTRY(Resident) entry;
+        StrMapEntry by_id;
+
+        /* From the store. They stay as they are while it is busy. */
+        HaGuest guest;
+        HaRecord record;
+        char *target; /* the name of record.target */
+        bool is_owner, is_managed, is_removed;
+        bool has_new_config; /* so its profile is outdated */
+
+        /* What was found. */
+        pid_t pid;
+        sd_event_source *end; /* of that process; it owns the pidfd */
+        uint64_t started_usec;
+        bool is_known;      /* it was looked for */
+        bool is_stale;      /* it has to be looked for again */
+        unsigned n_at_gate; /* requests that are at the gate now */
+        bool is_admitted;   /* it has passed the gate since */
+        bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
+        HaUuid uuid;               /* of the domain with its name */
+        enum ha_identity identity; /* a namesake counts as neither defined nor running */
+        FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
+
+        /* The answer to the last order. */
+        uint64_t answered, ran_usec;
+        enum ha_outcome outcome;
+        char *error;
+
+        bool is_busy;
+        enum ha_step step;    /* of its job; HA_STEP_WAIT: it only looks */
+        uint64_t retry_usec;  /* its job has failed, and no other begins before this */
+        uint64_t orphan_usec; /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;  /* when a migration took it away, until libvirt here has removed it */
+        char *logged;         /* the last warning */
+} Resident;
+
+typedef struct HaAgent {
+        LIST_HEAD(, Resident) residents;
+        StrMap by_id;
+        char boot_id[40];
+        bool has_answers; /* those of an earlier storaged were read */
+        bool has_joined, has_reported;
+        bool is_stopping; /* the node shuts down, and stops its guests */
+        bool is_rebooting;
+        unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
+        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
+        sd_event_source *definitions, *statuses, *guard;
+        uint64_t memory, measured_usec;
+} HaAgent;
+
+/* Creates it if need be; NULL: out of memory. */
+HaAgent *ha_agent_get(Core *c);
+/* Borrowed, or NULL. */
+Resident *resident_find(const Core *c, const char *id);
+/* The resource vm:100 with the domain web gives its guest two ids. Returns the other one: borrowed, or NULL. */
+const char *resident_find_other_id(const Core *c, const char *guest);
+Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource);
+void resident_free(HaAgent *a, Resident *r);
+/* Begins the job that looks at it, or takes a step. The agent's duty runs when that has ended. */
+void resident_begin(Resident *r, enum ha_step step);
+/* Sends SIGKILL to its process, if it has one. */
+void resident_kill(const Resident *r);
+bool resident_is_domain(const Resident *r);
+bool resident_has_namesake(const Resident *r);
+/* Whether its definition has changed here, and the cluster's copy has to follow. */
+bool resident_needs_sync(const Resident *r);

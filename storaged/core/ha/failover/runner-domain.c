@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt's domains. Its files tell whether one is defined or runs, so a libvirtd that is down or hangs means nothing.
+ */
+#include "core/ha/failover/runner.h"
+
+#include "core/config/config.h"
+#include "core/guest/inventory.h"
+#include "core/guest/portable.h"
+#include "core/guest/volumes.h"
+
+FsSeen ha_domain_look(const Core *c, const char *name)
+{
+        return domain_look(c, "etc", name);
+}
+
+FsSeen ha_domain_look_live(const Core *c, const char *name)
+{
+        return domain_look(c, "run", name);
+}
+
+static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
+
+        if (r < 0 || ret->pid > 0 || !is_thorough)
+                return r;
+        /* This waits for the hook, which may be starting the guest or releasing its disks. */
+        r = job_domain_get(j, g->name, &d, err);
+        if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
+                return r;
+        r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
+        ret->is_starting = d.is_active && ret->pid == 0;
+        ret->is_destroyed = !d.is_active && d.end == DOMAIN_END_DESTROYED;
+        return r;
+}
+
+static int check(const Core *c, const HaGuest *g, const Portable *p, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList shared = STRLIST_INIT;
+
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && strlist_adds(&shared, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        if (portable_check(p, &shared, &why) < 0)
+                return error_set(err, -EINVAL, "%s can't fail over: %s", g->id, why.text);
+        return 0;
+}
+
+static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !domain_has_hook(c))
+                return error_set(err, -EINVAL,
+                                 "node '%s' would start %s unasked: install storaged's hook as "
+                                 "/etc/libvirt/hooks/qemu.d/storaged",
+                                 c->node, g->id);
+        r = job_portable_read(j, g->name, &p, err);
+        if (r == -ESRCH || ((r == -ECONNREFUSED || r == -ENOPKG) && ha_domain_look(c, g->name).inode == 0))
+                return 0;
+        if (r >= 0)
+                r = check(c, g, &p, err);
+        if (r >= 0 && !is_dry_run && p.domain.has_autostart)
+                r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+        return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
+}
+
+static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        AUTO(portable_deinit) Portable p = { 0 };
+        int r = job_portable_read(j, g->name, &p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
+
+        VEC_EACH (v, &volumes) {
+                StrList *list = v->lease == NEED_LEASE_TAKE ? ret : v->lease == NEED_LEASE_KEEP ? ret_kept : NULL;
+
+                if (r >= 0 && list && strlist_adds(list, v->volid) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
+{
+        int r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
+
+        /* It may have been added by an edit of resources.cfg, or have been ignored meanwhile. */
+        return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+}
+
+static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
+{
+        (void) active; /* libvirt's hook activates them all */
+        return job_domain_do(j, g->name, DOMAIN_START, err);
+}
+
+static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
+{
+        (void) timeout_s;
+        return job_domain_do(j, g->name, DOMAIN_SHUTDOWN, err);
+}
+
+static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_domain_do(j, g->name, DOMAIN_KILL, err);
+}
+
+static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        int r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+
+        if (r >= 0)
+                definition_forget(job_get_core(j), g->id);
+        return r;
+}
+
+const HaRunner ha_domain_runner = {
+        .find = find,
+        .adopt = adopt,
+        .list_volumes = list_volumes,
+        .sync = sync_definition,
+        .start = start,
+        .shut_down = shut_down,
+        .kill = destroy,
+        .undefine = undefine,
+};

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node without quorum may have missed that a guest became a resource, but it can't get a lease either. */
+#include "core/ha/store/gate.h"
+
+#include "cluster/membership.h"
+#include "core/ha/store/store.h"
+#include "core/nodes/guard-client.h"
+
+static int refuse(const HaStore *s, int resource, struct storaged_error *err)
+{
+        const char *id = s->policy.resources[resource].section->id, *node = s->policy.nodes[s->self];
+        const HaNodeRecord *n = &s->nodes[s->self];
+        const HaRecord *r = &s->records[resource];
+
+        if (n->state != HA_NODE_UP || ha_node_is_stopping(n))
+                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' %s", id, node,
+                                 n->state == HA_NODE_DOWN  ? "was fenced: reboot it"
+                                 : n->state == HA_NODE_NEW ? "has not joined yet: see ha-manager status"
+                                                           : "is shutting down: it starts none until its next boot");
+        if (r->owner != s->self)
+                return error_set(err, -EPERM,
+                                 "%s is an HA resource of node '%s': move it with ha-manager migrate %s %s", id,
+                                 r->owner == HA_NONE ? "?" : s->policy.nodes[r->owner], id, node);
+        return error_set(err, -EPERM, "%s is an HA resource in the state %s: use ha-manager set %s --state started", id,
+                         ha_state_names[r->state], id);
+}
+
+int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        uint64_t asked_usec = now_usec();
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+        const HaRecord *record;
+
+        if (r < 0 || i == HA_NONE)
+                return r;
+        r = membership_check_quorum(job_get_core(j)->members, err);
+        if (r < 0)
+                return r;
+        record = &s.records[i];
+        if (!ha_gate_admits(record, &s.nodes[s.self], s.self, entry))
+                return refuse(&s, i, err);
+        if (record->state == HA_STATE_NEW || record->is_released)
+                return 0;
+        r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
+                            err);
+        /* A gap in the pulse passes, and a refusal for good would cost the guest its memory. */
+        if (r == -EPERM && entry == HA_ENTRY_INCOMING)
+                r = err->code = -EAGAIN;
+        return r;
+}
+
+static bool is_unit_of(const HaSection *resource, const Guest *g)
+{
+        for (size_t i = 0; resource->type == HA_TYPE_UNIT && i < resource->volumes.n; i++)
+                if (guest_find_drive(g, resource->volumes.items[i]))
+                        return true;
+        return false;
+}
+
+int job_ha_gate_resume(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int none, r;
+
+        if (!ha_is_used(job_get_core(j)))
+                return 0;
+        if (g->owner == GUEST_LIBVIRT)
+                return job_ha_gate(j, g->name ?: g->id, HA_ENTRY_RESUME, err);
+        r = job_ha_store_load_one(j, "", &s, &none, err);
+        for (int i = 0; r >= 0 && i < s.policy.n_resources; i++)
+                if (is_unit_of(s.policy.resources[i].section, g))
+                        r = job_ha_gate(j, s.policy.resources[i].section->id, HA_ENTRY_RESUME, err);
+        return r;
+}

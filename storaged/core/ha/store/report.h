@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the agents tell the manager. Each file has one writer, and needs no lock. */
+#include "core/ha/rules/cluster.h"
+#include "core/job/job.h"
+
+/* For DUTY_FILES(). */
+#define HA_REPORT_FILES "priv/storaged/ha/reports*", "priv/storaged/ha/profiles*"
+
+/* What a node has of a resource. */
+typedef struct HaReportRow {
+        char *id;
+        uint64_t order; /* the last one that it has answered; 0: none */
+        enum ha_outcome outcome;
+        uint64_t ran_usec; /* HA_OUTCOME_ENDED */
+        char *error;       /* why it has failed, or is blocked; or NULL */
+        bool is_running, is_defined;
+        bool is_held_elsewhere; /* another node holds one of its volumes. Matters only until its record is guarded */
+        bool has_namesake;      /* another domain has its name there */
+} HaReportRow;
+
+/*
+ * A node writes its report whenever it changes, first when it has joined and has tried its storages. It has a row for
+ * each resource that it owns or has a copy of. And it has one for each whose record is not guarded, even if the node
+ * has nothing of it: a missing row means that the node has not looked yet.
+ */
+typedef struct HaNodeReport {
+        char boot_id[40]; /* "": there is no report */
+        uint64_t memory;  /* HaNodeFacts.memory */
+        StrList storages; /* those that are active */
+        VEC(HaReportRow) rows;
+} HaNodeReport;
+
+/* What placement and the proofs know of a guest. Its owner writes this, and the definition, before it answers. */
+typedef struct HaProfile {
+        bool is_known;
+        StrList storages; /* of all its disks */
+        StrList volumes;  /* of a domain; a unit has them in its section */
+        uint64_t memory;  /* bytes */
+        bool can_migrate;
+        uint64_t order; /* Guest.order */
+        bool has_order;
+} HaProfile;
+
+extern const char *const ha_outcome_names[HA_OUTCOME_MOVED + 1];
+
+void ha_node_report_deinit(HaNodeReport *r);
+void ha_profile_deinit(HaProfile *p);
+/* Borrowed, or NULL. The rows must be sorted by strcmp(), as those of a loaded report are. */
+const HaReportRow *ha_node_report_find(const HaNodeReport *r, const char *id);
+
+/* These block, and fill a zeroed struct. A damaged file counts as missing, and its writer replaces it. */
+int ha_node_report_load(const Paths *p, const char *node, HaNodeReport *ret, struct storaged_error *err);
+int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct storaged_error *err);
+
+/* These write only if the file differs. */
+int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err);
+int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err);
+int job_ha_definition_write(Job *j, const char *id, const char *xml, struct storaged_error *err);
+/* The caller frees *ret, which is NULL if there is none. */
+int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err);
