@@ -35,7 +35,7 @@ LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
 CORE_ROOMS := $(patsubst storaged/core/%/,%,$(wildcard storaged/core/*/ storaged/core/*/*/))
-ROOMS := base wire host host/worker cluster core $(CORE_ROOMS:%=core/%) access access/login api api/http api/routes
+ROOMS := base wire wire/config wire/image wire/protocol host host/worker cluster core $(CORE_ROOMS:%=core/%) access access/login api api/http api/routes
 MAINS := storaged/main.c storaged/host/worker/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
@@ -45,7 +45,7 @@ CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
 PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c plugins/common-tree/*.c plugins/common-file/*.c)
 # Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
-PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/str base/textfile base/untrusted wire/backup-name wire/image-probe wire/image-qcow2 wire/image-vmdk wire/json wire/json-rows wire/vg-record wire/wwid)
+PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/str base/textfile base/untrusted wire/backup-name wire/image/image-probe wire/image/image-qcow2 wire/image/image-vmdk wire/json wire/json-rows wire/vg-record wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
 CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)
@@ -154,10 +154,10 @@ all: $(B)/pvecm $(B)/pveum $(B)/ha-manager
 $(B)/pvecm $(B)/pveum $(B)/ha-manager: | $(B)/pvesm
 	$(Q)ln -sf pvesm $@
 
-# plugins/NAME/plugin.mk sets NAME_LIBS if it links more than plugins/common needs.
+# plugins/NAME/plugin.mk sets NAME_LIBS if it links more than plugins/common needs, and NAME_SRC if it has subfolders.
 # The archives are one group: common-lvm and common-ceph use plugins/common, which stands before them.
 define plugin_rule
-$(B)/plugins/$(1).so: $$(patsubst %.c,$(B)/obj/%.o,$$(wildcard plugins/$(1)/*.c)) $(B)/libplugincommon.a plugins/plugin.map
+$(B)/plugins/$(1).so: $$(patsubst %.c,$(B)/obj/%.o,$$(or $$($(1)_SRC),$$(wildcard plugins/$(1)/*.c))) $(B)/libplugincommon.a plugins/plugin.map
 	$(Q)mkdir -p $$(@D)
 	$(if $(Q),@echo "  LD      $$@")
 	$(Q)$(CC) -shared $(LDFLAGS_OURS) $(LDFLAGS) -Wl,--version-script=plugins/plugin.map -o $$@ -Wl,--start-group $$(filter %.o %.a,$$^) -Wl,--end-group $$($(1)_LIBS)

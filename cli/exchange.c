@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A connection for one request. libcurl would load two dozen libraries that are not needed here, which takes longer
- * than most commands (decision 0030). wire/http-answer parses the answer. Sending and receiving run at the same time:
- * if the server answers early, the rest of the request is not sent. Invariant: at most one piece of a file is in
- * memory.
+ * than most commands (decision 0030). wire/protocol/http-answer parses the answer. Sending and receiving run at the
+ * same time: if the server answers early, the rest of the request is not sent. Invariant: at most one piece of a file
+ * is in memory.
  */
 #include "cli/exchange.h"
 
@@ -15,7 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "wire/http-answer.h"
+#include "wire/protocol/http-answer.h"
 
 #define PIECE (64u << 10)
 

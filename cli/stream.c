@@ -28,7 +28,7 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "wire/file-offer.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 #define PIECE (1u << 20)
 #define BUFFER (256u << 10)

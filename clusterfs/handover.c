@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 static int on_timer(sd_event_source *s, uint64_t usec, void *userdata)
 {

@@ -30,7 +30,7 @@
 #include "clusterfs/store/import.h"
 #include "clusterfs/notify.h"
 #include "clusterfs/status.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define STOP_PATIENCE_USEC (2 * USEC_PER_SEC)
 

@@ -12,7 +12,7 @@
 #include "base/fs.h"
 #include "cli/run.h"
 #include "cli/secret.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define SSH_OUTPUT_MAX (1u << 20)
 #define KEY_SIZE 256

@@ -13,7 +13,7 @@
 #include "common-file/notes.h"
 #include "common-file/ova.h"
 #include "common-file/store.h"
-#include "wire/image.h"
+#include "wire/image/image.h"
 
 #define HEAD_BYTES (8u << 20) /* ova_read() may stop at half of it; a qcow2 header lies within 2 MiB */
 #define APPLE_DOUBLE "\0\5\26\7"

@@ -3,7 +3,7 @@
 /* Snapshots as a chain of files: snap-<name>-<file> is the state at the snapshot, the image is an overlay on it. */
 #include "common-file/filestore.h"
 #include "common/chain-step.h"
-#include "wire/image.h"
+#include "wire/image/image.h"
 
 typedef struct ChainLink {
         char file[TREE_NAME_MAX]; /* snap-… */

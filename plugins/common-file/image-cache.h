@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Caches headers of images as long as the files don't change. */
-#include "wire/image.h"
+#include "wire/image/image.h"
 #include "common-tree/tree.h"
 
 typedef struct ImageRecord {

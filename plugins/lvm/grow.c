@@ -12,8 +12,8 @@
 #include <sys/sysmacros.h>
 
 #include "common-lvm/disk.h"
-#include "lvm/layer.h"
-#include "lvm/links.h"
+#include "lvm/layers/layer.h"
+#include "lvm/layers/links.h"
 #include "lvm/share.h"
 #include "wire/json-rows.h"
 

@@ -21,9 +21,9 @@
 
 #include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
-#include "lvm/dlm.h"
 #include "lvm/host-lvm.h"
-#include "lvm/lock-daemons.h"
+#include "lvm/locks/dlm.h"
+#include "lvm/locks/lock-daemons.h"
 
 #define RULES "rules.d/57-storaged-dm.rules"
 

@@ -5,11 +5,11 @@
 
 #include "base/clock.h"
 #include "common-lvm/dm.h"
-#include "lvm/chain.h"
-#include "lvm/layer.h"
-#include "lvm/lost.h"
+#include "lvm/layers/chain.h"
+#include "lvm/layers/layer.h"
+#include "lvm/layers/template.h"
+#include "lvm/locks/lost.h"
 #include "lvm/lvm.h"
-#include "lvm/template.h"
 
 #define TRIM_USEC (5 * USEC_PER_SEC)
 

@@ -2,7 +2,7 @@
 #pragma once
 /* Reads LVs directly from the physical volumes. So they needn't be active, and their guest may run on another node. */
 #include "common-lvm/store.h"
-#include "wire/image.h"
+#include "wire/image/image.h"
 
 /* Where the LVs are. Valid as long as the Lvm's state is the same. */
 typedef struct Places {

@@ -18,12 +18,12 @@
 
 #include "common-lvm/unfinished.h"
 #include "lvm/actions.h"
-#include "lvm/chain.h"
-#include "lvm/fencing.h"
-#include "lvm/lost.h"
+#include "lvm/fencing/fencing.h"
+#include "lvm/layers/chain.h"
+#include "lvm/layers/template.h"
+#include "lvm/locks/lost.h"
 #include "lvm/room.h"
 #include "lvm/space.h"
-#include "lvm/template.h"
 #include "lvm/thin.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -1,11 +1,12 @@
 # LVM in process: liblvm2cmd (GPL-2.0-only) is linked by the types lvm and lvmthin and nowhere else; docs/decisions/0015.
 LVM_LIBS := -llvm2cmd -ldevmapper -ljson-c -lblkid -lquorum
+lvm_SRC := $(wildcard $(patsubst %,plugins/lvm/%*.c,fencing/ layers/ locks/) plugins/lvm/*.c)
 lvm_LIBS = $(LVM_LIBS) -ldlmcontrol
 $(B)/plugins/lvm.so: $(B)/liblvmcommon.a
 
 # What sanlock runs when leases are lost; decision 0021.
 all: $(B)/storaged-cut-off
-$(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/cutoff.c plugins/common-lvm/dm.c)
+$(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/locks/cutoff.c plugins/common-lvm/dm.c)
 	$(link) $^ -ldevmapper
 
 LVM_SCRIPTS := $(B)/storaged-adopt-locks
@@ -24,7 +25,7 @@ install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 
 # What a worker says to LVM, for tests/system/san/test_lvm_*.py.
 test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/lvm-commands
-$(B)/tests/lib/lvm-commands: tests/lib/lvm-commands.c $(patsubst %.c,$(B)/obj/%.o,$(wildcard plugins/lvm/*.c)) $(B)/liblvmcommon.a $(B)/libplugincommon.a $(B)/libstoraged.a
+$(B)/tests/lib/lvm-commands: tests/lib/lvm-commands.c $(patsubst %.c,$(B)/obj/%.o,$(lvm_SRC)) $(B)/liblvmcommon.a $(B)/libplugincommon.a $(B)/libstoraged.a
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  TEST    $@")
 	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -Iplugins $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) $(LDFLAGS_OURS) $(LDFLAGS) -o $@ \

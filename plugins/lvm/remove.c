@@ -16,11 +16,11 @@
 #include <unistd.h>
 
 #include "common-lvm/dm.h"
-#include "lvm/chain.h"
+#include "lvm/layers/chain.h"
 #include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
-#include "lvm/replace.h"
-#include "lvm/template.h"
+#include "lvm/layers/replace.h"
+#include "lvm/layers/template.h"
 
 #define CLEAR_STEP (UINT64_C(256) << 20)
 #define REMOVING_TAG "storaged-removing/" /* + the node */

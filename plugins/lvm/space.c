@@ -12,9 +12,9 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
-#include "lvm/layer.h"
+#include "lvm/layers/layer.h"
+#include "lvm/layers/template.h"
 #include "lvm/places.h"
-#include "lvm/template.h"
 
 #define MOMENT_USEC (100 * USEC_PER_MSEC)
 #define GROUP_AGE_USEC (60 * USEC_PER_SEC)

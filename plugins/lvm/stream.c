@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "common-lvm/unfinished.h"
-#include "lvm/chain.h"
-#include "lvm/links.h"
+#include "lvm/layers/chain.h"
+#include "lvm/layers/links.h"
+#include "lvm/layers/template.h"
 #include "lvm/room.h"
 #include "lvm/space.h"
-#include "lvm/template.h"
 #include "lvm/thin.h"
 
 /* --- export */

@@ -11,15 +11,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "wire/image.h"
+#include "wire/image/image.h"
 #include "common/qemu-img.h"
 #include "common-lvm/dm.h"
-#include "lvm/chain.h"
+#include "lvm/layers/chain.h"
 #include "lvm/thin.h"
 #include "common-lvm/unfinished.h"
-#include "lvm/layer.h"
+#include "lvm/layers/layer.h"
 #include "lvm/space.h"
-#include "lvm/template.h"
+#include "lvm/layers/template.h"
 
 int lvm_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, struct storaged_error *err)
 {

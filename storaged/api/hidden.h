@@ -5,7 +5,7 @@
  * answers pass through here, so a new route needs no code for that.
  */
 #include "api/request.h"
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 #define HIDDEN_TEXT "this concerns a storage or guest that you may not see"
 

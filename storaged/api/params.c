@@ -2,7 +2,8 @@
 /*
  * Parameters, from bytes to checked text. Path, query and body share one list, and a name that occurs twice is refused
  * or merged here: two readers of a request must not see different values. Invariant: values are valid UTF-8 without NUL
- * bytes (wire/http and wire/json check that), and after params_check() only PARAM_MULTILINE ones have line breaks.
+ * bytes (wire/protocol/http and wire/json check that), and after params_check() only PARAM_MULTILINE ones have line
+ * breaks.
  */
 #include "api/params.h"
 

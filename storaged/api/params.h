@@ -12,7 +12,7 @@
 #include <storaged/cleanup.h>
 #include <storaged/error.h>
 
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 #define PARAM_LENGTH_MAX 4096u /* of a value, unless its row says otherwise */
 #define PARAM_NAME_MAX 63u

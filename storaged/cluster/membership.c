@@ -20,7 +20,7 @@
 #include "base/str.h"
 #include "cluster/member-source.h"
 #include "cluster/pulse.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define ONLINE_MAX 256u
 #define CONF_SIZE_MAX (1u << 20)

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "wire/http-answer.h"
+#include "wire/protocol/http-answer.h"
 
 #define CONNECT_S 10
 #define TICK_USEC 250000

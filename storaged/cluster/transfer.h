@@ -9,7 +9,7 @@
 #include "base/str.h"
 #include "cluster/remote.h"
 #include "cluster/tls.h"
-#include "wire/http-answer.h"
+#include "wire/protocol/http-answer.h"
 
 typedef struct Transfer Transfer;
 

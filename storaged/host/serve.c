@@ -6,8 +6,8 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "wire/frame.h"
 #include "wire/json.h"
+#include "wire/protocol/frame.h"
 
 #define SOCKET_FD 3
 

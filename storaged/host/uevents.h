@@ -5,7 +5,7 @@
 #include <storaged/error.h>
 #include <systemd/sd-event.h>
 
-#include "wire/uevent.h"
+#include "wire/protocol/uevent.h"
 
 typedef struct Uevents Uevents;
 

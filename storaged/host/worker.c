@@ -18,8 +18,8 @@
 
 #include "base/clock.h"
 #include "base/str.h"
-#include "wire/frame.h"
 #include "wire/json.h"
+#include "wire/protocol/frame.h"
 
 #define CALL_SIZE_MAX (128u << 10) /* fits the socket's buffer, so that sending never blocks */
 #define START_TIMEOUT_USEC (10 * USEC_PER_SEC)

@@ -7,7 +7,7 @@
 
 #include <storaged/types.h>
 
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 

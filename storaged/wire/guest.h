@@ -56,7 +56,7 @@ typedef struct Need {
         char *pinned;                                /* why it can't move */
         char *io_status, *device, *qdev, *node_name; /* from QEMU's query-block */
         uint64_t size;
-        json_object *mirror; /* libvirt is copying it: guest/libvirt/domain.h */
+        json_object *mirror; /* libvirt is copying it: helpers/guest/libvirt/domain.h */
         bool is_drive;       /* the guest sees it as a device or mount point of its own */
         bool is_configured;  /* the configuration names it */
         bool is_attached;    /* the running guest has it */

@@ -4,8 +4,8 @@
  * Walks JSON text without building a tree, which takes ten to several hundred times its size. It only finds where the
  * values end: json_parse() checks each piece. Pure; fuzzed.
  */
-#include "wire/http.h"
 #include "wire/json.h"
+#include "wire/protocol/http.h"
 
 typedef struct JsonScan {
         Slice rest;

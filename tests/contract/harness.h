@@ -12,8 +12,8 @@
 #include <cmocka.h>
 
 #include "base/str.h"
-#include "wire/frame.h"
 #include "wire/json.h"
+#include "wire/protocol/frame.h"
 
 #define PATIENCE_MSEC 60000 /* no answer for so long fails the test */
 

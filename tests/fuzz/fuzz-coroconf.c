@@ -2,8 +2,8 @@
 /* Any bytes as corosync.conf, a link, a token or a key. What is written reads back the same. */
 #include <assert.h>
 
-#include "wire/coroconf.h"
-#include "wire/join.h"
+#include "wire/config/coroconf.h"
+#include "wire/protocol/join.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,8 +2,8 @@
 /* Any bytes as datacenter.cfg give options that can be sent as JSON. */
 #include <assert.h>
 
-#include "wire/bwlimit.h"
-#include "wire/datacenter.h"
+#include "wire/config/bwlimit.h"
+#include "wire/config/datacenter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lvm/lock-daemons.c"
+#include "lvm/locks/lock-daemons.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

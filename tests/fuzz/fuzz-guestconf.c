@@ -8,7 +8,7 @@
 #include <storaged/error.h>
 
 #include "base/textfile.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/volname.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire/http-answer.h"
+#include "wire/protocol/http-answer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@
 #include "api/params.h"
 #include "api/http/refusal.h"
 #include "api/route.h"
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 #include "wire/json.h"
 #include "wire/network.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire/image.h"
+#include "wire/image/image.h"
 
 #define READ_MAX (20u * 1024)
 #define EXTENTS_READ_MAX (1u << 20) /* a whole descriptor, as far as QEMU reads it */

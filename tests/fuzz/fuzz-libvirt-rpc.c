@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the relay lets through to libvirtd is one whole message. */
-#include "wire/libvirt-rpc.h"
+#include "wire/protocol/libvirt-rpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

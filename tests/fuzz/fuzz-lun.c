@@ -13,7 +13,7 @@
 #include "common/sysfs.c"
 #include "common/vpd.c"
 
-#include "wire/uevent.h"
+#include "wire/protocol/uevent.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

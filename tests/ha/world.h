@@ -2,8 +2,8 @@
 #pragma once
 /*
  * A cluster on a virtual clock, for the scenarios and the simulator. It has Corosync, watchdogs, storages, power agents
- * and guests. Every decision in it is made by storaged/core/ha/rules, from configuration files that the real parser reads.
- * The invariants are checked against what truly runs and writes, not against the records.
+ * and guests. Every decision in it is made by storaged/core/ha/rules, from configuration files that the real parser
+ * reads. The invariants are checked against what truly runs and writes, not against the records.
  */
 #include "core/ha/rules/agent.h"
 #include "core/ha/rules/command.h"

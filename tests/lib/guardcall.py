@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A call to storaged-guard, as storaged makes it (storaged/wire/guard-protocol.h)."""
+"""A call to storaged-guard, as storaged makes it (storaged/wire/protocol/guard-protocol.h)."""
 import json
 import socket
 import struct

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lvm/chain.h"
+#include "lvm/layers/chain.h"
 #include "wire/volname.h"
 
 static void say(void *handle, int level, const char *fmt, ...)

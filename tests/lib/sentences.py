@@ -10,7 +10,7 @@ TOKEN = re.compile(rf"/\*.*?\*/|'\\?.'|(?P<text>(?:{LITERAL}[\s\\]*)+)|(?P<call>
 
 
 def sources():
-    paths = [*TOP.glob("storaged/**/*.[ch]"), *TOP.glob("plugins/*/*.[ch]")]
+    paths = [*TOP.glob("storaged/**/*.[ch]"), *TOP.glob("plugins/**/*.[ch]")]
     return {str(path.relative_to(TOP)): path.read_text("utf-8") for path in sorted(paths) if path.name != "message-codes-list.c"}
 
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
-#include "lvm/cutoff.h"
+#include "lvm/locks/cutoff.h"
 
 static void tell(void *userdata, const char *lv, const struct storaged_error *err)
 {

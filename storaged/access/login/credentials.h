@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Finds the ticket or API token in the headers of a request. Pure; fuzzed. */
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 typedef enum CredentialsKind {
         CREDENTIALS_NONE,

@@ -9,7 +9,7 @@
 
 #include "access/names.h"
 #include "base/parse.h"
-#include "wire/section.h"
+#include "wire/config/section.h"
 
 #define BLANKS " \t"
 #define WORD_SIZE 32

@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "base/parse.h"
-#include "wire/http.h"
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
+#include "wire/protocol/http.h"
 
 static int add_section(json_object *realms, const Section *s)
 {

@@ -5,7 +5,7 @@
 #include "base/str.h"
 #include "base/strmap.h"
 #include "base/vec.h"
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 typedef enum SecretFormat {
         SECRET_SHADOW = ':',

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/str.h"
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 #define SIGNED_LIFE_S (2 * 3600)
 #define SIGNED_CHALLENGE_LIFE_S 600

@@ -208,7 +208,7 @@ static size_t keep_encoded(void *userdata, struct MHD_Connection *connection, ch
 {
         (void) userdata;
         (void) connection;
-        return strlen(s); /* wire/http decodes */
+        return strlen(s); /* wire/protocol/http decodes */
 }
 
 static void on_log(void *userdata, const char *fmt, va_list ap)

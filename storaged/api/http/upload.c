@@ -18,8 +18,8 @@
 
 #include "base/fs.h"
 #include "base/str.h"
-#include "wire/http.h"
 #include "wire/json.h"
+#include "wire/protocol/http.h"
 
 #define UPLOAD_DIGEST_MAX 64
 #define UPLOAD_FIELD_MAX PARAM_LENGTH_MAX

@@ -3,7 +3,7 @@
 #include "core/backup/guests.h"
 
 #include "cluster/membership.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/volname.h"
 
 void present_guests_deinit(PresentGuests *now)

@@ -2,7 +2,7 @@
 #pragma once
 /* Shared by config*.c only. */
 #include "core/config/config.h"
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 
 #define CONFIG_LOCAL_ID "local"
 #define CONFIG_LOCAL_PATH "/var/lib/vz"

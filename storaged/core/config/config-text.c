@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The text of storage.cfg: whether it may be written to, and its edits (wire/section-edit.h). */
+/* The text of storage.cfg: whether it may be written to, and its edits (wire/config/section-edit.h). */
 #include "core/config/config-parts.h"
 
 #include <assert.h>
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 #include "wire/volname.h"
 
 #define REPLACEMENT "\xef\xbf\xbd"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Interprets storage.cfg. wire/section.c has split the text into sections and pairs; here each section is checked
- * against its type. A section of an unknown type, an unknown key, and an invalid value are kept with the storage,
- * marked as ignored, and written back unchanged. Each section is checked separately, so an invalid one does not affect
- * the others.
+ * Interprets storage.cfg. wire/config/section.c has split the text into sections and pairs; here each section is
+ * checked against its type. A section of an unknown type, an unknown key, and an invalid value are kept with the
+ * storage, marked as ignored, and written back unchanged. Each section is checked separately, so an invalid one does
+ * not affect the others.
  */
 #include "core/config/config.h"
 

@@ -15,7 +15,7 @@
 #include "base/str.h"
 #include "base/strmap.h"
 #include "core/config/schema.h"
-#include "wire/section.h"
+#include "wire/config/section.h"
 
 typedef struct ConfigPair {
         char *key, *value; /* normalised */

@@ -7,7 +7,7 @@
 #include "base/macro.h"
 #include "core/config/cluster-file.h"
 #include "core/job/aside.h"
-#include "wire/datacenter.h"
+#include "wire/config/datacenter.h"
 
 #define FILE_MAX (1u << 20)
 

@@ -8,7 +8,7 @@
 #include "core/guest/inventory.h"
 #include "core/ha/rules/policy.h"
 #include "core/pve/host.h"
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 #include "wire/volname.h"
 
 typedef struct PveHa {

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "base/macro.h"
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 
 #define SECTION_TYPE "device"
 #define VALUE_MAX 255

@@ -16,7 +16,7 @@
 #include "core/ha/store/store.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
-#include "wire/datacenter.h"
+#include "wire/config/datacenter.h"
 
 #define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
 #define OPTIONS_MAX 65536

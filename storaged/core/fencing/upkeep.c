@@ -23,7 +23,7 @@
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "host/uevents.h"
-#include "wire/guard-protocol.h"
+#include "wire/protocol/guard-protocol.h"
 #include "wire/json-rows.h"
 
 #define RETRY_USEC (5 * USEC_PER_SEC)

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/strmap.h"
 #include "core/config/guest-files.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 
 #define BATCH 32
 #define SETTLED_USEC (2 * USEC_PER_SEC)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The other side of these calls is guest/libvirt/lifecycle.c. */
+/* The other side of these calls is helpers/guest/libvirt/lifecycle.c. */
 #include "core/guest/domain.h"
 
 #include <fcntl.h>

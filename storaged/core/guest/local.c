@@ -16,7 +16,7 @@
 #include "core/guest/libvirtd.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"

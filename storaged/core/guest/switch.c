@@ -12,7 +12,7 @@
 #include "core/guest/places.h"
 #include "core/guest/portable.h"
 #include "core/config/guest-files.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/json-rows.h"
 
 #define LOCK_WAIT_USEC (10 * USEC_PER_SEC)

@@ -31,7 +31,7 @@ int job_guest_which(Job *j, const Guest *g, const char *slot, const char *from, 
 /* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
 int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err);
 /*
- * libvirt's view of its guest (guest/libvirt/domain.h), after the requests for the disk in `slot` (or NULL) have ended.
- * *ret is untouched if the domain no longer exists.
+ * libvirt's view of its guest (helpers/guest/libvirt/domain.h), after the requests for the disk in `slot` (or NULL)
+ * have ended. *ret is untouched if the domain no longer exists.
  */
 int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err);

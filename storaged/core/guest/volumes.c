@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* guest/place.c has given each file an id, and need_get_lease() is the rule. This adds what only the daemon knows. */
+/* helpers/guest/place.c has given each file an id, and need_get_lease() is the rule. This adds what only the daemon
+ * knows. */
 #include "core/guest/volumes.h"
 
 #include <sys/param.h>

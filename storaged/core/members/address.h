@@ -2,7 +2,7 @@
 #pragma once
 /* This node's addresses on the cluster's links. */
 #include "core/job/job.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 /* The parameters link0 to link7. An address "" means that the link was not given. */
 typedef struct LinkSet {

@@ -12,7 +12,7 @@
 #include "core/members/conf.h"
 #include "core/members/files.h"
 #include "core/members/token.h"
-#include "wire/join.h"
+#include "wire/protocol/join.h"
 
 #define DEVICE_WARNING "the fence device of a former node of this name was removed: run `pvesm fence-device add`"
 

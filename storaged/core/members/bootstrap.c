@@ -24,8 +24,8 @@
 #include "core/members/ring-key.h"
 #include "core/members/runtime.h"
 #include "core/members/services.h"
-#include "wire/coroconf.h"
-#include "wire/join.h"
+#include "wire/config/coroconf.h"
+#include "wire/protocol/join.h"
 
 #define TIMEOUT_S 120
 

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * This node enters a cluster, a new one or an existing one. The plan is also the journal:
- *   corosync_conf, corosync_authkey   what to install (wire/join.h)
+ *   corosync_conf, corosync_authkey   what to install (wire/protocol/join.h)
  *   votes, timeout, force             the command's parameters
  *   backup                            only for a join: where the old tree is kept
  */

@@ -2,7 +2,7 @@
 #pragma once
 /* Checked changes of the cluster's corosync.conf. */
 #include "core/job/job.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define CONF_E_UNCHANGED 1
 

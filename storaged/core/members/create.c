@@ -8,7 +8,7 @@
 #include "core/members/command.h"
 #include "core/members/bootstrap.h"
 #include "core/members/files.h"
-#include "wire/join.h"
+#include "wire/protocol/join.h"
 
 #define KEY_SIZE 256
 #define TOKEN_COEFFICIENT_MS 125

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "core/job/thread.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define TIMEOUT_S 60

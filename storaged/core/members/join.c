@@ -12,7 +12,7 @@
 #include "core/members/command.h"
 #include "core/members/bootstrap.h"
 #include "core/members/files.h"
-#include "wire/join.h"
+#include "wire/protocol/join.h"
 
 #define DEFAULT_PORT "8006"
 

@@ -13,7 +13,7 @@
 #include "core/members/files.h"
 #include "core/members/qdevice.h"
 #include "core/members/runtime.h"
-#include "wire/join.h"
+#include "wire/protocol/join.h"
 
 #define WORK "/var/lib/storaged/qdevice"
 #define INPUT WORK "/input"

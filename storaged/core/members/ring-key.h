@@ -2,7 +2,7 @@
 #pragma once
 /* Replaces Corosync's key while the cluster runs. */
 #include "core/job/job.h"
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 #define RING_KEY_LEN 256u
 #define RING_KEY_E_NONE 1

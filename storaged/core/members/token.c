@@ -19,7 +19,7 @@
 #include "core/members/conf.h"
 #include "core/members/files.h"
 #include "core/nodes/https-cert.h"
-#include "wire/join.h"
+#include "wire/protocol/join.h"
 
 #define NAME_SIZE (2 * SHA256_DIGEST_SIZE + 1)
 #define LIFE_S (15 * 60)

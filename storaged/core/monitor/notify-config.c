@@ -7,9 +7,9 @@
 #include <inttypes.h>
 
 #include "base/parse.h"
+#include "wire/config/section.h"
 #include "wire/json.h"
 #include "wire/network.h"
-#include "wire/section.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SEPARATORS ", "

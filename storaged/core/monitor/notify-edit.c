@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
+#include "wire/config/section-edit.h"
 #include "wire/json.h"
-#include "wire/section-edit.h"
 
 static const Section *find_section(const SectionFile *file, const NotifyEdit *edit)
 {

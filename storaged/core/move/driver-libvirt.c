@@ -16,7 +16,7 @@
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
 #include "host/guest-process.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */

@@ -14,7 +14,7 @@
 #include "core/move/graph.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/volname.h"
 
 #define RETRY_USEC (200 * USEC_PER_MSEC)

@@ -7,7 +7,7 @@
 #include "core/move/graph.h"
 
 #include "core/move/parts.h"
-#include "wire/layer-link.h"
+#include "wire/image/layer-link.h"
 #include "wire/traits.h"
 
 #define IDLE_NS UINT64_C(2000000000)

@@ -4,7 +4,7 @@
 #include <sys/inotify.h>
 
 #include "base/fs.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 #define ANSWER_USEC (3 * USEC_PER_SEC)
 /* For a guard that restarts, or has yet to get its first pulse. */

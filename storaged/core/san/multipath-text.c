@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 #include "wire/wwid.h"
 
 #define BLANKS " \t\r"

@@ -56,7 +56,7 @@ int change_forget(Job *j, const Change *c, struct storaged_error *err);
 /* Whether its snapshots can change under a running guest. */
 bool change_can_be_live(const Core *core, const char *volid);
 int change_fault(const char *point, struct storaged_error *err);
-/* An operation on the volume, and one of guest/stack.h. They take `args`. `ret` may be NULL. */
+/* An operation on the volume, and one of helpers/guest/stack.h. They take `args`. `ret` may be NULL. */
 int change_call(Job *j, Change *c, const ChangeDisk *d, enum volume_op op, json_object *args, json_object **ret,
                 struct storaged_error *err);
 int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, json_object *args, json_object **ret,

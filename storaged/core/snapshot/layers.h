@@ -5,7 +5,7 @@
 
 typedef struct Layer {
         char *name;        /* of its snapshot, or STORAGED_CHAIN_TOP */
-        char *path, *link; /* by its present name; as in wire/layer-link.h */
+        char *path, *link; /* by its present name; as in wire/image/layer-link.h */
 } Layer;
 
 /* Both lists are top down. */

@@ -9,7 +9,7 @@
 #include "core/config/config.h"
 #include "core/config/options.h"
 #include "core/job/aside.h"
-#include "wire/bwlimit.h"
+#include "wire/config/bwlimit.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 

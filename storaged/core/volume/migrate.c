@@ -24,7 +24,7 @@
 #include "core/volume/records.h"
 #include "core/config/guest-files.h"
 #include "core/volume/volume.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 #include "wire/json.h"
 
 #define RECOVERY_PAUSE_USEC USEC_PER_SEC

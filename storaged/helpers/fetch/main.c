@@ -24,8 +24,8 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
-#include "wire/http.h"
 #include "wire/json.h"
+#include "wire/protocol/http.h"
 
 #define PROTOCOLS "http,https"
 #define IF_RANGE "If-Range: "

@@ -3,7 +3,7 @@
 /* The state of storaged-guard. */
 #include "cluster/pulse.h"
 #include "core/ha/rules/guard.h"
-#include "wire/guard-protocol.h"
+#include "wire/protocol/guard-protocol.h"
 
 typedef struct Guard {
         const char *root;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Freezes, thaws and kills a guest. Only /proc and /sys are touched, so nothing here waits for a disk. */
-#include "wire/guard-protocol.h"
+#include "wire/protocol/guard-protocol.h"
 
 /* Checks that the guard could freeze it, and notes when its process started. */
 int guest_identify(GuardGuest *g, struct storaged_error *err);

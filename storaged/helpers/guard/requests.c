@@ -6,7 +6,7 @@
 #include "helpers/guard/device.h"
 #include "helpers/guard/guard.h"
 #include "helpers/guard/guests.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 #define TIMEOUT_MAX_S 3600u
 

@@ -13,7 +13,7 @@
 #include "base/fs.h"
 #include "helpers/guest/place.h"
 #include "wire/guest.h"
-#include "wire/image.h"
+#include "wire/image/image.h"
 #include "wire/json-rows.h"
 
 #define DEPTH_MAX 256 /* ends a chain that is a circle */

@@ -15,9 +15,9 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
-#include "wire/layer-link.h"
 
 #define JOB "storaged-merge" /* a guest has one at a time */
 #define PARKING "storaged-parking"

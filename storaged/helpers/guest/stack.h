@@ -3,7 +3,7 @@
 /*
  * Changes the stack of images below a running guest's disk. storaged-guest and storaged-libvirt have the same
  * operations, "stack-NAME". Their arguments have "disk": QEMU's device or libvirt's target, "volname", and "links":
- * {path: link} for the images of its volume (wire/layer-link.h).
+ * {path: link} for the images of its volume (wire/image/layer-link.h).
  *
  *   check     fails if the guest would not survive a change, or not start again after it
  *   show      → {"layers": their paths, top down}

@@ -10,7 +10,7 @@
 #include "base/fault.h"
 #include "base/fs.h"
 #include "base/macro.h"
-#include "wire/libvirt-rpc.h"
+#include "wire/protocol/libvirt-rpc.h"
 
 #define PRIORITIES "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-128-GCM:+CHACHA20-POLY1305"
 #define HANDSHAKE_MS 10000

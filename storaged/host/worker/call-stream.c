@@ -14,7 +14,7 @@
 #include "base/macro.h"
 #include "host/worker/upload-source.h"
 #include "wire/file-offer.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 #include "wire/volname.h"
 
 /* --- streams and files */

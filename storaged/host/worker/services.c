@@ -21,8 +21,8 @@
 #include "base/fileid.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "wire/frame.h"
 #include "wire/json.h"
+#include "wire/protocol/frame.h"
 #include "wire/volname.h"
 
 #define PROGRESS_EVERY_USEC (100 * USEC_PER_MSEC)

@@ -21,7 +21,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/fs.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 #define OFFER_MARK UINT64_MAX /* in the place of the size, where it is invalid */
 #define POLL_MSEC 100

@@ -23,7 +23,7 @@
 #include "host/worker/describe.h"
 #include "host/worker/plugin.h"
 #include "host/worker/services.h"
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 /*
  * dlopen() runs the plugin's constructors before we know which capabilities it declares. This one is needed to read a

@@ -9,7 +9,7 @@
 #include <storaged/types.h>
 
 #include "core/guest/guard.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 
 #define VOLID "st:100/vm-100-disk-0.raw"
 

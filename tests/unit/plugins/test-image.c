@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "wire/image.h"
+#include "wire/image/image.h"
 
 typedef struct Bytes {
         uint8_t data[65536];

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "lvm/cutoff.c"
+#include "lvm/locks/cutoff.c"
 
 /* What it stands on needs a kernel with device-mapper: tests/lab/scenarios/lab_lvm.py. */
 int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, struct storaged_error *err)

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common-lvm/dm.c"
-#include "lvm/lvmlocal.c"
+#include "lvm/locks/lvmlocal.c"
 
 #include "base/fs.h"
 #include "tests/unit/scratch.h"

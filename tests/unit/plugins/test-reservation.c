@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "../../../plugins/lvm/reservation-nvme.c"
-#include "../../../plugins/lvm/reservation-scsi.c"
-#include "../../../plugins/lvm/reservation.c"
+#include "../../../plugins/lvm/fencing/reservation-nvme.c"
+#include "../../../plugins/lvm/fencing/reservation-scsi.c"
+#include "../../../plugins/lvm/fencing/reservation.c"
 
 #define OWN_KEY UINT64_C(0x1000000000000003)
 

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "wire/coroconf.h"
+#include "wire/config/coroconf.h"
 
 static void packaged_default_is_not_a_cluster(void **state)
 {

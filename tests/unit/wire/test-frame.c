@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* wire/frame: packets of a broken peer, messages in pieces, descriptors. Over a real socketpair. */
+/* wire/protocol/frame: packets of a broken peer, messages in pieces, descriptors. Over a real socketpair. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,7 @@
 
 #include <storaged/cleanup.h>
 
-#include "wire/frame.h"
+#include "wire/protocol/frame.h"
 
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
 #define HEADER(...) { .magic = FRAME_MAGIC, .version = FRAME_VERSION, .type = FRAME_CALL, __VA_ARGS__ }

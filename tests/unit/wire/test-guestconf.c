@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "wire/guestconf.h"
+#include "wire/config/guestconf.h"
 
 static void golden_files(void **state)
 {

@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "base/macro.h"
-#include "wire/datacenter.h"
-#include "wire/ha-config.h"
+#include "wire/config/datacenter.h"
+#include "wire/config/ha-config.h"
 
 static void parse(HaConfig *c, enum ha_file file, const char *text)
 {

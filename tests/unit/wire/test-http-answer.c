@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Answers of other nodes: framing, whole or byte by byte, and what is refused. */
-#include "wire/http-answer.h"
+#include "wire/protocol/http-answer.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Bytes of HTTP: what is decoded, and what is refused. */
-#include "wire/http.h"
+#include "wire/protocol/http.h"
 
 #include <errno.h>
 #include <setjmp.h>

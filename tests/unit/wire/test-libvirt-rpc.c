@@ -9,7 +9,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "wire/libvirt-rpc.h"
+#include "wire/protocol/libvirt-rpc.h"
 
 #define REMOTE 0x20008086
 #define QEMU 0x20008087

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 
 static SectionEdit begin(const char *text, unsigned flags)
 {

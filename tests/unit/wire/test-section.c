@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/str.h"
-#include "wire/section.h"
+#include "wire/config/section.h"
 
 static void parse(const char *text, size_t len, SectionFile *ret)
 {

@@ -2,7 +2,7 @@
 #pragma once
 /* The agent of high availability: it carries out the manager's orders for this node's guests, and reports. */
 #include "core/job/duty.h"
-#include "wire/ha-config.h"
+#include "wire/config/ha-config.h"
 
 extern const Duty ha_agent_duty;
 

@@ -6,8 +6,8 @@
 #include "base/macro.h"
 #include "base/parse.h"
 #include "core/ha/rules/edit.h"
+#include "wire/config/section-edit.h"
 #include "wire/json.h"
-#include "wire/section-edit.h"
 
 static const char *const id_keys[HA_FILE_MAX] = { "sid", "group", "rule" };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The cluster as the decisions of core/ha/rules see it: the store, the agents' reports, the fences, and what this node has
- * observed. Any node can make one, for the manager, a status, a plan or a command.
+ * The cluster as the decisions of core/ha/rules see it: the store, the agents' reports, the fences, and what this node
+ * has observed. Any node can make one, for the manager, a status, a plan or a command.
  *
  * A command: job_ha_view_lock(), a function of core/ha/rules/command.h on view.cluster, job_ha_view_write().
  */

@@ -4,7 +4,7 @@
 
 #include "base/digest.h"
 #include "base/macro.h"
-#include "wire/section-edit.h"
+#include "wire/config/section-edit.h"
 
 #define EDIT_FLAGS (SECTION_EDIT_SEPARATE | SECTION_EDIT_KEEP_COMMENTS)
 

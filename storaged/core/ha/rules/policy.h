@@ -6,7 +6,7 @@
  */
 #include <stdint.h>
 
-#include "wire/ha-config.h"
+#include "wire/config/ha-config.h"
 
 #define HA_NODES_MAX 64
 #define HA_NONE (-1) /* in place of an index */

@@ -7,8 +7,8 @@
 
 #include "helpers/guest/libvirt/needs.h"
 #include "helpers/guest/place.h"
+#include "wire/config/guestconf.h"
 #include "wire/guest.h"
-#include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
 int domain_fail(const char *action, struct storaged_error *err)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Reads and redefines libvirt's domains. `places`: see guest/place.h. */
+/* Reads and redefines libvirt's domains. `places`: see helpers/guest/place.h. */
 #include "helpers/guest/libvirt/disk-xml.h"
 
 DEFINE_CLEANUP(virDomain *, virDomainFree)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The same as guest/fill.h, through libvirt. The "source" of an event is the domain's UUID. */
+/* The same as helpers/guest/fill.h, through libvirt. The "source" of an event is the domain's UUID. */
 #include "helpers/guest/libvirt/domain.h"
 
 int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, struct storaged_error *err);

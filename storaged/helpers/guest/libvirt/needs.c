@@ -9,8 +9,8 @@
 
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/place.h"
+#include "wire/config/guestconf.h"
 #include "wire/guest.h"
-#include "wire/guestconf.h"
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virDomainSnapshot *, virDomainSnapshotFree)

@@ -22,9 +22,9 @@
 #include "base/macro.h"
 #include "base/proc.h"
 #include "helpers/guest/place.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
-#include "wire/layer-link.h"
 
 #define PARKING "/var/lib/libvirt/images"
 #define END_WAIT_USEC (60 * USEC_PER_SEC)

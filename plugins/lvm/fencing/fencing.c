@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Keys alone restrict nobody. A LUN is reserved only while a node is fenced, and only after all nodes that stay have
+ * registered. Any host can register at any time, so the fence depends on one rule: on a reserved LUN that lacks its
+ * key, a node registers only if the cluster has just admitted it.
+ */
+#include "lvm/fencing/fencing.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "lvm/fencing/reservation-protocol.h"
+#include "lvm/locks/cutoff.h"
+#include "lvm/locks/dlm.h"
+
+#define KEY "0x%016" PRIx64
+#define PROGRAM_MS 20000
+
+typedef struct Walk {
+        const FencingCall *call; /* NULL: when locks start */
+        const Vg *vg;
+        uint64_t key;
+        const char *device;
+        const ReservationProtocol *protocol; /* NVMe's, if any LUN has it */
+        unsigned n_accepted, n_refused;
+} Walk;
+
+static int fail(const Walk *w, int r, const char *what, STORAGED_ERR)
+{
+        return r < 0 ? error_set(err, r, "can't %s %s: %s", what, w->device, reservation_strerror(r)) : 0;
+}
+
+static int each_lun(Walk *w, int (*fn)(Walk *w, Reservation *lun, STORAGED_ERR), STORAGED_ERR)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < w->vg->n_pvs; i++) {
+                AUTO(reservation_deinit) Reservation lun = { 0 };
+
+                if (w->vg->pvs[i].is_missing)
+                        continue;
+                w->device = w->vg->pvs[i].device;
+                r = fail(w, reservation_init(&lun, w->device), "read the reservation of", err);
+                if (lun.protocol == &reservation_nvme)
+                        w->protocol = lun.protocol;
+                if (r >= 0)
+                        r = fn(w, &lun, err);
+        }
+        if (r >= 0 && w->vg->n_missing > 0)
+                return error_set(err, -ENODEV, "a LUN of the volume group is missing; see `pvesm lun list`");
+        return r;
+}
+
+static int run(const struct storaged_host *host, const char *const *argv, STORAGED_ERR)
+{
+        struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = PROGRAM_MS };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r = host->proc_run(host->handle, &proc, &result, err);
+
+        free(result.out);
+        if (r >= 0 && result.status != 0)
+                return error_set(err, -EIO, "%s failed with status %d: %s", argv[0], result.status, result.last_error);
+        return r;
+}
+
+/* --- this node's key */
+
+/*
+ * multipathd registers a path before it uses it, which we can't. It does so only with `reservation_key file`, and only
+ * while the LUN still has the key.
+ */
+static void tell_multipathd(const Walk *w, const Reservation *lun)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char key[32];
+
+        (void) snprintf(key, sizeof(key), KEY "%s", w->key, lun->is_lasting ? ":aptpl" : "");
+        if (run(w->call->host, (const char *[]) { "multipathd", "setprkey", "map", lun->map, "key", key, NULL },
+                &ignored) == 0)
+                (void) run(w->call->host, (const char *[]) { "multipathd", "setprstatus", "map", lun->map, NULL },
+                           &ignored);
+}
+
+static int check_not_foreign(const Walk *w, const Reservation *lun, STORAGED_ERR)
+{
+        if (lun->type != 0 && lun->type != RESERVATION_TYPE)
+                return error_set(err, -EBUSY, "other software has reserved %s (type %u); fence with that", w->device,
+                                 lun->type);
+        for (size_t i = 0; i < lun->n_keys; i++)
+                if (!reservation_is_lvm_key(lun->keys[i]))
+                        return error_set(err, -EBUSY,
+                                         "other software has registered the key " KEY
+                                         " on %s; fence with that, or remove the key",
+                                         lun->keys[i], w->device);
+        return 0;
+}
+
+static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        bool is_admitted = w->call && storaged_config_get_bool(w->call->args, "admitted");
+        int r = 0;
+
+        if (!reservation_has_key(lun, w->key)) {
+                r = check_not_foreign(w, lun, err);
+                if (r >= 0 && lun->type != 0 && !is_admitted)
+                        r = error_set(err, -ESHUTDOWN, "%s is reserved, and this node's key is not on it", w->device);
+        }
+        if (r >= 0)
+                r = fail(w, reservation_register(lun, w->key), "register this node's key on", err);
+        if (r >= 0 && w->call && lun->map[0] && lun->protocol == &reservation_scsi && reservation_read(lun) == 0)
+                tell_multipathd(w, lun);
+        return r;
+}
+
+static int withdraw_key(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        return reservation_has_key(lun, w->key)
+                       ? fail(w, reservation_unregister(lun, w->key), "remove this node's key from", err)
+                       : 0;
+}
+
+/* storaged keeps the file while this node is in a cluster and not fenced. 0: none. */
+static uint64_t read_own_key(const struct storaged_host *host)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(fclosep)
+        FILE *f = str_printf(&path, "%s/run/storaged/reservation-key", host->root) < 0 ? NULL : fopen(path, "re");
+        uint64_t key = 0;
+
+        return f && fscanf(f, "%" SCNx64, &key) == 1 ? key : 0;
+}
+
+void lvm_fencing_register(const struct storaged_host *host, const Vg *v)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Walk w = { .vg = v, .key = read_own_key(host) };
+
+        if (w.key && each_lun(&w, register_key, &err) < 0)
+                host->log(host->handle, STORAGED_LOG_DEBUG, "no reservation key was registered: %s", err.text);
+}
+
+void lvm_fencing_forget(const struct storaged_host *host, const char *device)
+{
+        AUTO(reservation_deinit) Reservation lun = { 0 };
+        Walk w = { .key = read_own_key(host), .device = device };
+
+        if (w.key && reservation_init(&lun, device) == 0 && lun.n_keys > 0 && check_not_foreign(&w, &lun, NULL) == 0 &&
+            (register_key(&w, &lun, NULL) < 0 || reservation_clear(&lun, w.key) < 0))
+                host->log(host->handle, STORAGED_LOG_WARNING, "can't remove the reservation keys from %s", device);
+}
+
+/* --- another node's key */
+
+/* Any key but those of the nodes that stay may be the fenced node's: its key changes when it gets a host id. */
+static uint64_t find_stranger(const Walk *w, const Reservation *lun)
+{
+        for (size_t i = 0; i < lun->n_keys; i++) {
+                char text[24];
+
+                (void) snprintf(text, sizeof(text), KEY, lun->keys[i]);
+                if (!strstr(fencing_get(w->call, "other-keys"), text))
+                        return lun->keys[i];
+        }
+        return 0;
+}
+
+static int check_others(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+
+        if (strlist_split(&words, fencing_get(w->call, "needed-keys"), ",=") < 0 || words.n == 0)
+                return error_set_param(err, -EINVAL, "needed-keys", "the keys of the nodes that stay are missing");
+        for (size_t i = 0; lun->type == 0 && i + 1 < words.n; i += 2)
+                if (!reservation_has_key(lun, strtoull(words.items[i + 1], NULL, 16)))
+                        return error_set(err, -EBUSY,
+                                         "a reservation would also lock out node '%s', which has no key on %s: "
+                                         "start that node, or fence it too",
+                                         words.items[i], w->device);
+        return check_not_foreign(w, lun, err);
+}
+
+static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        int r = lun->type == 0 ? fail(w, reservation_reserve(lun, w->key), "reserve", err) : 0;
+        uint64_t victim;
+
+        for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_stranger(w, lun)); left--) {
+                r = reservation_preempt(lun, w->key, victim);
+                if (r >= 0 || r == -EBADE) /* the key may have been withdrawn meanwhile */
+                        r = reservation_read(lun);
+                r = fail(w, r, "remove the node's key from", err);
+        }
+        return r;
+}
+
+static int confirm(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        uint64_t stranger = find_stranger(w, lun);
+
+        if (lun->type != RESERVATION_TYPE)
+                return error_set(err, -EBUSY, "%s is not reserved", w->device);
+        return stranger ? error_set(err, -EBUSY, "the key " KEY " is registered on %s", stranger, w->device) : 0;
+}
+
+static int release(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        int r;
+
+        if (lun->type != RESERVATION_TYPE)
+                return 0;
+        r = reservation_register(lun, w->key);
+        return fail(w, r < 0 ? r : reservation_release(lun, w->key), "release the reservation of", err);
+}
+
+static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
+{
+        unsigned refused = 0;
+        int r = reservation_try_write(lun, &refused);
+
+        w->n_accepted += r > 0 ? (unsigned) r : 0;
+        w->n_refused += refused;
+        return fail(w, r, "try a write on", err);
+}
+
+/* --- the actions */
+
+static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
+{
+        int r = each_lun(w, confirm, err);
+
+        return r < 0 ? r
+                     : fencing_answer(w->call, true, w->protocol->method,
+                                      "%zu of %zu LUNs of volume group %s reserved without its key", w->vg->n_pvs,
+                                      w->vg->n_pvs, l->vg);
+}
+
+static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
+{
+        int r = each_lun(w, check_others, err);
+
+        if (r >= 0)
+                r = each_lun(w, shut_out, err);
+        return r < 0 ? r : act_check(l, w, err);
+}
+
+static int act_try(Walk *w, STORAGED_ERR)
+{
+        int r = each_lun(w, try_write, err);
+
+        return r < 0 ? r
+                     : fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, "%s on %u of %u paths",
+                                      w->n_accepted ? "accepted" : "reservation conflict",
+                                      w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
+}
+
+/* sanlock gives a host's leases away at once if its host id is free. The host can't write to take it again. */
+static int free_host_id(Lvm *l, const char *id, STORAGED_ERR)
+{
+        char space[LVM_NAME_MAX + 64];
+        DmDevice d = { 0 };
+        int r = *id ? dm_lookup(l->vg, LVMLOCK, &d, err) : error_set(err, -ENOENT, "its sanlock host id is unknown");
+
+        if (r < 0)
+                return r;
+        if (!d.exists)
+                return error_set(err, -ENOENT, "the locks of volume group %s are not started on this node", l->vg);
+        (void) snprintf(space, sizeof(space), "lvm_%s:%lu:/dev/dm-%u:0", l->vg, strtoul(id, NULL, 10), d.minor);
+        return run(l->host, (const char *[]) { "sanlock", "direct", "release_id", "-s", space, NULL }, err);
+}
+
+static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
+{
+        int r = each_lun(w, confirm, err);
+
+        if (r >= 0 && str_eq(w->vg->lock_type, "sanlock"))
+                return free_host_id(l, fencing_get(w->call, "host-id"), err);
+        if (r >= 0 && str_eq(w->vg->lock_type, "dlm") && *fencing_get(w->call, "node-id"))
+                return dlm_report_fenced(fencing_get(w->call, "node-id"), err);
+        return r;
+}
+
+/* A LUN without reservations has nothing to undo. */
+static int ignore_unsupported(int r)
+{
+        return r == -ENOTBLK || r == -EOPNOTSUPP ? 0 : r;
+}
+
+int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
+{
+        Walk w = { .call = f,
+                   .protocol = &reservation_scsi,
+                   .vg = &l->state,
+                   .key = strtoull(fencing_get(f, "key"), NULL, 16) };
+        int r;
+
+        if (str_eq(f->action, "fence-lockspaces"))
+                return dlm_check_lockspaces(fencing_get(f, "groups"), err);
+        /* A command that waits in DLM for this very fence may hold the group's local lock. */
+        l->cmd.skips_locks = true;
+        r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+        l->cmd.skips_locks = false;
+        if (r == -ENOENT && str_eq(f->action, "fence-try"))
+                return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
+                                      l->vg);
+        if (r == -ENOENT && (str_eq(f->action, "fence-withdraw") || str_eq(f->action, "fence-register")))
+                return 0; /* if this node needs a key, check_others() misses it */
+        if (r < 0)
+                return r;
+        if (str_eq(f->action, "fence-try"))
+                return act_try(&w, err);
+        if (str_eq(f->action, "fence-check"))
+                return act_check(l, &w, err);
+        if (str_eq(f->action, "fence-unlock"))
+                return act_unlock(l, &w, err);
+        if (!reservation_is_lvm_key(w.key))
+                return error_set(err, -EINVAL, "node '%s' has no reservation key: it is in no cluster", l->host->node);
+        if (str_eq(f->action, "fence-register"))
+                return each_lun(&w, register_key, err);
+        if (str_eq(f->action, "fence-withdraw"))
+                return ignore_unsupported(each_lun(&w, withdraw_key, err));
+        if (str_eq(f->action, "unfence"))
+                return storaged_config_get_bool(f->args, "last") ? ignore_unsupported(each_lun(&w, release, err)) : 0;
+        return act_fence(l, &w, err);
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* PERSISTENT RESERVE IN and OUT (SPC-3) with SG_IO. A registration belongs to one path. */
+#include <endian.h>
+#include <errno.h>
+#include <scsi/sg.h>
+#include <sys/ioctl.h>
+
+#include "lvm/fencing/reservation-protocol.h"
+
+#define ATTENTIONS_MAX 64
+#define STATUS_CONFLICT 0x18
+
+enum { WRITE_10 = 0x2a, MODE_SELECT_10 = 0x55, RESERVE_IN = 0x5e, RESERVE_OUT = 0x5f };
+enum { READ_KEYS, READ_RESERVATION, REPORT_CAPABILITIES };
+enum { SENSE_NOT_READY = 2, SENSE_ILLEGAL_REQUEST = 5, SENSE_UNIT_ATTENTION = 6 };
+
+static int command(int fd, uint8_t cdb[static 10], int direction, void *data, uint32_t len)
+{
+        for (int i = 0; i < ATTENTIONS_MAX; i++) {
+                uint8_t sense[64] = { 0 }, key;
+                sg_io_hdr_t io = { .interface_id = 'S',
+                                   .cmdp = cdb,
+                                   .cmd_len = 10,
+                                   .dxfer_direction = direction,
+                                   .dxferp = data,
+                                   .dxfer_len = len,
+                                   .sbp = sense,
+                                   .mx_sb_len = sizeof(sense),
+                                   .timeout = COMMAND_MS };
+
+                if (ioctl(fd, SG_IO, &io) < 0)
+                        return errno == ENXIO || errno == ENODEV ? -ENOLINK : -errno;
+                if (io.status == STATUS_CONFLICT)
+                        return -EBADE;
+                if (io.status == 0)
+                        return io.host_status == 0 ? 0 : -ENOLINK;
+                key = ((sense[0] & 0x7f) >= 0x72 ? sense[1] : sense[2]) & 15;
+                if (key != SENSE_UNIT_ATTENTION)
+                        return key == SENSE_ILLEGAL_REQUEST ? -EOPNOTSUPP : key == SENSE_NOT_READY ? -ENOLINK : -EIO;
+        }
+        return -EAGAIN;
+}
+
+static int ask(int fd, uint8_t action, void *data, uint16_t len)
+{
+        uint8_t cdb[10] = { RESERVE_IN, action, [7] = (uint8_t) (len >> 8), (uint8_t) len };
+
+        return command(fd, cdb, SG_DXFER_FROM_DEV, data, len);
+}
+
+static int scsi_read(int fd, Reservation *r)
+{
+        uint64_t list[1 + RESERVATION_KEYS_MAX] = { 0 };
+        uint8_t holder[24] = { 0 }, capabilities[8] = { 0 };
+        size_t n;
+        int e = ask(fd, READ_KEYS, list, sizeof(list));
+
+        if (e >= 0)
+                e = ask(fd, READ_RESERVATION, holder, sizeof(holder));
+        if (e < 0)
+                return e;
+        n = (uint32_t) be64toh(list[0]) / sizeof(uint64_t);
+        if (n > RESERVATION_KEYS_MAX)
+                return -EOVERFLOW;
+        for (r->n_keys = 0; r->n_keys < n; r->n_keys++)
+                r->keys[r->n_keys] = be64toh(list[1 + r->n_keys]);
+        r->type = holder[7] ? holder[21] & 15u : 0;
+        e = ask(fd, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)); /* optional */
+        r->can_last = e == 0 && (capabilities[2] & 1);
+        r->is_lasting = e == 0 && (capabilities[3] & 1);
+        return e == -ENOLINK ? e : 0;
+}
+
+static int scsi_change(int fd, const Change *c)
+{
+        uint8_t cdb[10] = { RESERVE_OUT, (uint8_t) c->action,
+                            c->action == REGISTER || c->action == CLEAR ? 0 : RESERVATION_TYPE, [8] = 24 };
+        uint64_t list[3] = { htobe64(c->key), htobe64(c->other), htobe64((uint64_t) c->is_lasting << 24) };
+
+        return command(fd, cdb, SG_DXFER_TO_DEV, list, sizeof(list));
+}
+
+/* LIO tells a write by the data that comes with it. A MODE SELECT without pages has data, and changes nothing either.
+ */
+static int scsi_try_write(int fd, bool is_reserved)
+{
+        uint8_t header[8] = { 0 }, writing[10] = { WRITE_10 }, selecting[10] = { MODE_SELECT_10, [8] = sizeof(header) };
+        int e = command(fd, writing, SG_DXFER_NONE, NULL, 0);
+
+        if (e == 0 && is_reserved && command(fd, selecting, SG_DXFER_TO_DEV, header, sizeof(header)) == -EBADE)
+                return -EBADE;
+        return e;
+}
+
+const ReservationProtocol reservation_scsi = { "SCSI reservation", "SCSI WRITE of no blocks on each path", scsi_read,
+                                               scsi_change, scsi_try_write };

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Commands go to each path directly. The kernel's own ioctls fail as soon as one path is down, and can't read keys.
+ * Disks are opened read-only, as udev would scan them after a writer; the worker's capabilities allow the commands all
+ * the same.
+ */
+#include "lvm/fencing/reservation.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "lvm/fencing/reservation-protocol.h"
+
+/* --- paths */
+
+static const char *read_line(const char *dir, const char *name, char ret[static 128])
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(fclosep) FILE *f = str_printf(&path, "%s/%s", dir, name) < 0 ? NULL : fopen(path, "re");
+
+        if (!f || !fgets(ret, 128, f))
+                ret[0] = '\0';
+        ret[strcspn(ret, "\n")] = '\0';
+        return ret;
+}
+
+DEFINE_CLEANUP(DIR *, closedir)
+
+static int find_paths(Reservation *r, const char *link)
+{
+        AUTO(freep) char *dir = realpath(link, NULL), *below = NULL;
+        AUTO(closedirp) DIR *slaves = NULL;
+        char line[128];
+        unsigned n = 0;
+        bool is_map;
+        int e = 0;
+
+        if (!dir)
+                return errno == ENOENT ? 0 : -errno; /* the path was just removed */
+        if (*read_line(dir, "partition", line))
+                *strrchr(dir, '/') = '\0';
+        if (str_skip(basename(dir), "sd"))
+                return str_eq(read_line(dir, "device/state", line), "running") ? strlist_adds(&r->paths, basename(dir))
+                                                                               : 0;
+        if (str_skip(basename(dir), "nvme")) {
+                r->protocol = &reservation_nvme;
+                return strlist_adds(&r->paths, basename(dir));
+        }
+        is_map = str_skip(read_line(dir, "dm/uuid", line), "mpath-");
+        if (is_map)
+                (void) read_line(dir, "dm/name", r->map);
+        if (str_printf(&below, "%s/slaves", dir) < 0)
+                return -ENOMEM;
+        slaves = opendir(below);
+        for (const struct dirent *d; e >= 0 && slaves && (d = readdir(slaves));) {
+                AUTO(freep) char *slave = NULL;
+
+                if (d->d_name[0] == '.')
+                        continue;
+                n++;
+                e = str_printf(&slave, "%s/%s", below, d->d_name) < 0 ? -ENOMEM : find_paths(r, slave);
+        }
+        return is_map || n == 1 ? e : -ENOTBLK;
+}
+
+/* --- commands */
+
+static int open_path(const char *disk)
+{
+        char path[64];
+        int fd;
+
+        (void) snprintf(path, sizeof(path), "/dev/%.32s", disk);
+        fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        return fd >= 0 ? fd : errno == ENXIO || errno == ENODEV || errno == ENOENT ? -ENOLINK : -errno;
+}
+
+static int change(const Reservation *r, const char *disk, Change c)
+{
+        AUTO(closep) int fd = open_path(disk);
+
+        return fd < 0 ? fd : r->protocol->change(fd, &c);
+}
+
+/* Over the first path that is up and registered. */
+static int change_once(const Reservation *r, Change c)
+{
+        int e = -ENOLINK;
+
+        for (size_t i = 0; (e == -ENOLINK || e == -EBADE) && i < r->paths.n; i++)
+                e = change(r, r->paths.items[i], c);
+        return e;
+}
+
+/* --- state */
+
+int reservation_read(Reservation *r)
+{
+        int e = -ENOLINK;
+
+        for (size_t i = 0; e == -ENOLINK && i < r->paths.n; i++) {
+                AUTO(closep) int fd = open_path(r->paths.items[i]);
+
+                e = fd < 0 ? fd : r->protocol->read(fd, r);
+        }
+        return e;
+}
+
+int reservation_init(Reservation *r, const char *device)
+{
+        struct stat st;
+        char link[64];
+        int e;
+
+        if (stat(device, &st) < 0)
+                return -errno;
+        if (!S_ISBLK(st.st_mode))
+                return -ENOTBLK;
+        (void) snprintf(link, sizeof(link), "/sys/dev/block/%u:%u", major(st.st_rdev), minor(st.st_rdev));
+        r->protocol = &reservation_scsi;
+        e = find_paths(r, link);
+        return e < 0 ? e : reservation_read(r);
+}
+
+void reservation_deinit(Reservation *r)
+{
+        strlist_deinit(&r->paths);
+}
+
+bool reservation_has_key(const Reservation *r, uint64_t key)
+{
+        for (size_t i = 0; i < r->n_keys; i++)
+                if (r->keys[i] == key)
+                        return true;
+        return false;
+}
+
+bool reservation_is_lvm_key(uint64_t key)
+{
+        return key >> 40 == 0x100000;
+}
+
+/* --- changes */
+
+/* A conflict means a new path, or that this node has been fenced since it read the keys. */
+static int check_not_preempted(const Reservation *r, uint64_t key)
+{
+        Reservation now = { r->protocol, r->paths }; /* borrowed */
+        int e = reservation_read(&now);
+
+        return e >= 0 && now.type != 0 && !reservation_has_key(&now, key) ? -EBADE : e;
+}
+
+/* REGISTER needs the path's present key. The variant that ignores it would replace the keys of other software. */
+static int register_path(const Reservation *r, const char *disk, uint64_t key, bool is_lasting)
+{
+        uint64_t likely = reservation_has_key(r, key) ? key : 0;
+        int e = change(r, disk, (Change) { REGISTER, likely, key, is_lasting });
+        int refusal = e == -EBADE && likely ? check_not_preempted(r, key) : 0;
+
+        if (refusal < 0)
+                return refusal;
+        if (e == -EBADE)
+                e = change(r, disk, (Change) { REGISTER, likely ? 0 : key, key, is_lasting });
+        for (size_t i = 0; e == -EBADE && i < r->n_keys; i++)
+                if (reservation_is_lvm_key(r->keys[i]))
+                        e = change(r, disk, (Change) { REGISTER, r->keys[i], key, is_lasting });
+        return e;
+}
+
+int reservation_register(const Reservation *r, uint64_t key)
+{
+        bool is_lasting = r->can_last;
+        int result = -ENOLINK;
+
+        for (size_t i = 0; i < r->paths.n; i++) {
+                int e = register_path(r, r->paths.items[i], key, is_lasting);
+
+                if (e < 0 && e != -EBADE && is_lasting) /* LIO offers it even if it has no place to store the state */
+                        e = register_path(r, r->paths.items[i], key, false);
+                if (e != -ENOLINK && (result == 0 || result == -ENOLINK))
+                        result = e;
+        }
+        return result;
+}
+
+int reservation_unregister(const Reservation *r, uint64_t key)
+{
+        bool is_lasting = r->can_last; /* the last REGISTER decides this for all hosts */
+
+        for (size_t i = 0; i < r->paths.n; i++) {
+                int e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, is_lasting });
+
+                if (e < 0 && e != -EBADE && is_lasting)
+                        e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, false });
+                if (e < 0 && e != -EBADE && e != -ENOLINK)
+                        return e;
+        }
+        return 0;
+}
+
+int reservation_reserve(const Reservation *r, uint64_t key)
+{
+        return change_once(r, (Change) { RESERVE, key });
+}
+
+/* Linux's NVMe target ignores a release unless it comes from the host that made the reservation. */
+int reservation_release(Reservation *r, uint64_t key)
+{
+        int e = change_once(r, (Change) { RELEASE, key }) ?: reservation_read(r);
+
+        if (e < 0 || r->type == 0 || r->protocol != &reservation_nvme)
+                return e;
+        return reservation_clear(r, key) ?: reservation_read(r) ?: reservation_register(r, key);
+}
+
+int reservation_clear(const Reservation *r, uint64_t key)
+{
+        return change_once(r, (Change) { CLEAR, key });
+}
+
+int reservation_preempt(const Reservation *r, uint64_t key, uint64_t victim)
+{
+        int e = change_once(r, (Change) { PREEMPT_AND_ABORT, key, victim });
+
+        return e == -EOPNOTSUPP ? change_once(r, (Change) { PREEMPT, key, victim }) : e;
+}
+
+int reservation_try_write(const Reservation *r, unsigned *ret_refused)
+{
+        unsigned accepted = 0, refused = 0;
+
+        for (size_t i = 0; i < r->paths.n; i++) {
+                AUTO(closep) int fd = open_path(r->paths.items[i]);
+                int e = fd < 0 ? fd : r->protocol->try_write(fd, r->type != 0);
+
+                if (e < 0 && e != -EBADE && e != -ENOLINK)
+                        return e;
+                accepted += e == 0;
+                refused += e == -EBADE;
+        }
+        if (accepted + refused == 0)
+                return -ENOLINK;
+        *ret_refused = refused;
+        return (int) accepted;
+}
+
+const char *reservation_strerror(int r)
+{
+        switch (r) {
+        case -EBADE:
+                return "reservation conflict";
+        case -EOPNOTSUPP:
+                return "the LUN does not support this reservation command";
+        case -ENOLINK:
+                return "no path answers";
+        case -ENOTBLK:
+                return "it is not on a single SCSI LUN or NVMe namespace";
+        default:
+                return strerror(-r);
+        }
+}

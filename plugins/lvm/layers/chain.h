@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Snapshots as a chain of LVs; lvm.h has the operations. */
+#include "lvm/layers/links.h"
+
+/* Keeps a volume and its snapshots active on this node while qemu-img runs, which opens every image of the chain. */
+typedef struct ChainHold {
+        Lvm *l;
+        const Links *all;
+        char volume[LVM_NAME_MAX];
+        enum LvmHold own, links[LINKS_MAX];
+} ChainHold;
+
+/* Call chain_let_go() afterwards, also if this fails. `all` must stay valid until then. */
+int chain_hold(Lvm *l, const char *volume, const Links *all, ChainHold *ret, STORAGED_ERR);
+void chain_let_go(ChainHold *h);
+
+/*
+ * The beginning of a change: finishes interrupted ones, and refuses a template, an unknown chain and, unless `is_live`,
+ * a volume that is open. Free *ret.
+ */
+int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, STORAGED_ERR);
+
+/* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
+bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX]);
+/* Makes the volume's LV the snapshot. The new overlay has the volume's name, and is not active. */
+int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, STORAGED_ERR);
+
+/* Finishes snapshots and rollbacks that were interrupted by a crash. */
+int chain_repair(Lvm *l, STORAGED_ERR);
+/*
+ * The same for one volume before it is used, because another node may have crashed since the storage was activated
+ * here. `may_write`: only this node uses the volume; else an interrupted rollback gives -EBUSY.
+ */
+int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
+/* The part of it for the steps of chain-live.c. */
+int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
+/* Removes what an interrupted snapshot left of a volume that is being removed. */
+void chain_drop_unused(Lvm *l, const char *volume);
+/* The devices of snapshots are read-only below a guest of libvirt. This lifts that once the guest has closed them. */
+void chain_unprotect(Lvm *l, STORAGED_VOL);

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lvm/layers/layer.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "base/str.h"
+
+bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
+{
+        const char *tag = lv ? strstr(lv->tags, prefix) : NULL, *value = tag ? tag + strlen(prefix) : "";
+
+        (void) snprintf(ret, LVM_NAME_MAX, "%.*s", (int) strcspn(value, ","), value);
+        return tag;
+}
+
+uint64_t layer_get_size(const VgLv *lv)
+{
+        char size[LVM_NAME_MAX];
+
+        return layer_get_tag(lv, LVM_SIZE_TAG, size) ? strtoull(size, NULL, 10) : 0;
+}
+
+bool layer_is_of(const VgLv *lv, const char *volume)
+{
+        char tag[sizeof(LVM_CHAIN_TAG) + LVM_NAME_MAX];
+
+        (void) snprintf(tag, sizeof(tag), LVM_CHAIN_TAG "%.127s", volume);
+        return vg_has_tag(lv->tags, tag);
+}
+
+bool layer_has_tag(const Lvm *l, const char *name, const char *tag)
+{
+        const VgLv *lv = vg_find(&l->state, name);
+
+        return lv && vg_has_tag(lv->tags, tag);
+}
+
+bool layer_is_thin(const Lvm *l, const char *name)
+{
+        return layer_has_tag(l, name, THIN_TAG);
+}
+
+/* --- metadata */
+
+static int after_change(Lvm *l, int r, struct storaged_error *err)
+{
+        vg_forget(&l->state);
+        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+}
+
+int layer_change(Lvm *l, const char *name, struct storaged_error *err, const char *fmt, ...)
+{
+        char options[6 * LVM_NAME_MAX];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(options, sizeof(options), fmt, ap);
+        va_end(ap);
+        return after_change(l, lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y %s %s/%s", options, l->vg, name),
+                            err);
+}
+
+int layer_rename(Lvm *l, const char *from, const char *to, struct storaged_error *err)
+{
+        return after_change(l, lvm_cmd(&l->cmd, "rename a volume", err, "lvrename %s %s %s", l->vg, from, to), err);
+}
+
+int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        const VgLv *lv = NULL;
+        int r = lvm_find(l, name, &lv, err);
+        uint64_t old = r < 0 ? 0 : layer_get_size(lv);
+
+        if (r == 0 && !thin_is(lv))
+                r = lvm_extend(l, lv, lvm_qcow2_bytes(bytes), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
+        if (r < 0 || old == 0 || old == bytes)
+                return r;
+        return layer_change(l, name, err, "--deltag " LVM_SIZE_TAG "%" PRIu64 " --addtag " LVM_SIZE_TAG "%" PRIu64, old,
+                            bytes);
+}
+
+void layer_trim(Lvm *l, const char *name, uint64_t spare)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (thin_trim(l, name, spare, &why) < 0 ||
+            (layer_has_tag(l, name, LOOSE_TAG) && layer_change(l, name, &why, "--deltag " LOOSE_TAG) < 0))
+                l->host->log(l->host->handle, STORAGED_LOG_WARNING, "%s", why.text);
+}
+
+/* --- the image */
+
+int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, struct storaged_error *err)
+{
+        char path[PATH_MAX], size[32];
+        /* The backing file is a name without a directory, so it stays valid if the VG is renamed. */
+        const char *const overlay[] = { "qemu-img", "create", "-q", "-u",          "-f", "qcow2", "-b", backing,
+                                        "-F",       "qcow2",  "-o", LAYER_OPTIONS, path, size,    NULL };
+        const char *const alone[] = {
+                "qemu-img", "create", "-q", "-f", "qcow2", "-o", LAYER_OPTIONS, path, size, NULL
+        };
+
+        (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
+        return lvm_device_path(l, name, path, sizeof(path), err)
+                       ?: qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err);
+}
+
+int layer_set_backing(Lvm *l, const char *name, const char *backing, struct storaged_error *err)
+{
+        enum LvmHold hold = LVM_NOT_HELD;
+        char path[PATH_MAX];
+        const char *const argv[] = {
+                "qemu-img", "rebase", "-u", "-f", "qcow2", "-b", backing, "-F", "qcow2", path, NULL
+        };
+        int r = lvm_device_path(l, name, path, sizeof(path), err);
+
+        if (r == 0)
+                r = lvm_hold(l, name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        if (r == 0)
+                r = qemu_img_run(&l->dir, argv, "set the backing file of", name, err);
+        lvm_let_go(l, name, hold);
+        return r;
+}
+
+uint64_t layer_get_rate(const Lvm *l)
+{
+        const struct storaged_host *h = l->host;
+
+        return h->size > offsetof(struct storaged_host, get_rate) && h->get_rate ? h->get_rate(h->handle) : 0;
+}
+
+int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *name, struct storaged_error *err)
+{
+        int r;
+
+        lvm_unlock(l);
+        r = qemu_img_run(&l->dir, argv, action, name, err);
+        return after_change(l, lvm_lock(l, err), err) ?: r;
+}

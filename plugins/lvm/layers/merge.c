@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Deletes a snapshot. Its data is pulled up into each image that is based on it, which changes the content of none.
+ * If the last of these is thin and smaller, it is committed down instead, and the snapshot's LV replaces it. That
+ * spoils only the snapshot. So after an interruption at any point, the deletion is simply repeated.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/str.h"
+#include "lvm/layers/chain.h"
+#include "lvm/layers/replace.h"
+#include "lvm/space.h"
+
+#define SCAN_SPEEDUP 32 /* without a new backing file, qemu-img rebase also reads the holes, about this much faster */
+
+typedef struct Merge {
+        Lvm *l;
+        STORAGED_VOL;
+        const Links *all;
+        const Link *snapshot;
+} Merge;
+
+typedef int (*CopyFn)(const Merge *m, const char *child, STORAGED_ERR);
+
+/* Each write is flushed, because qemu-img changes the header before it flushes its tables. */
+static int run_rebase(const Merge *m, const char *child, struct storaged_error *err)
+{
+        char limit[80], image[2 * LVM_NAME_MAX + 192], onto[PATH_MAX] = "";
+        const char *format = m->snapshot->on[0] ? "-Fqcow2" : "--";
+        const char *const argv[] = { "qemu-img", "rebase",       "-p",       "-t",  "directsync",
+                                     "-T",       "none",         "--object", limit, "-b",
+                                     onto,       "--image-opts", format,     image, NULL };
+        Lvm *l = m->l;
+        int r = m->snapshot->on[0] ? lvm_device_path(l, m->snapshot->on, onto, sizeof(onto), err) : 0;
+
+        (void) snprintf(limit, sizeof(limit), "throttle-group,id=limit,x-bps-write=%" PRIu64, layer_get_rate(l));
+        (void) snprintf(image, sizeof(image),
+                        "driver=qcow2,detect-zeroes=on,file.driver=throttle,file.throttle-group=limit,"
+                        "file.file.driver=host_device,file.file.filename=/dev/%s/%s",
+                        l->vg, child);
+        r = r ?: layer_copy(l, argv, "detach from its snapshot", child, err);
+        r = r ?: lvm_fault(l, "merge.pulled", err);
+        /* Through a filter it can't resolve the bare name. */
+        return r < 0 || !onto[0] ? r : layer_set_backing(l, child, m->snapshot->on, err);
+}
+
+static int run_commit(const Merge *m, const char *child, struct storaged_error *err)
+{
+        char path[PATH_MAX], rate[32];
+        const char *const argv[] = { "qemu-img", "commit", "-p", "-d",    "-t", "none",
+                                     "-r",       rate,     "-f", "qcow2", path, NULL };
+        Lvm *l = m->l;
+        int r = lvm_device_path(l, child, path, sizeof(path), err);
+
+        (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
+        r = r ?: layer_change(l, m->snapshot->lv, err, "--addtag " DELETING_TAG);
+        r = r ?: lvm_fault(l, "merge.tagged", err);
+        return r ?: layer_copy(l, argv, "merge", child, err);
+}
+
+static int make_room(Lvm *l, const char *name, uint64_t more, struct storaged_error *err)
+{
+        uint64_t end = 0;
+
+        if (!layer_is_thin(l, name))
+                return 0;
+        return thin_end(l, name, &end, err) ?: thin_need(l, name, end + more, err) ?: lvm_fault(l, "merge.extended", err);
+}
+
+static bool can_grow(const Lvm *l, const char *name)
+{
+        const VgLv *lv = vg_find(&l->state, name);
+
+        return lv && lv->bytes < thin_limit(l, lv);
+}
+
+/* The room is enough, unless QEMU writes out ranges that were only marked as zeroes. */
+static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const char *target,
+                          struct storaged_error *err)
+{
+        uint64_t more = space_used_now(m->l, target == child ? m->snapshot->lv : child);
+
+        for (;; more = MAX(2 * more, m->l->thin_step)) {
+                int r = make_room(m->l, target, more, err);
+
+                if (r < 0)
+                        return r;
+                r = copy(m, child, err);
+                if (r != -ENOSPC || !can_grow(m->l, target))
+                        return r;
+        }
+}
+
+static bool is_top(const Merge *m, const char *lv)
+{
+        return str_eq(lv, m->vol->name);
+}
+
+static void trim(const Merge *m, const char *lv)
+{
+        layer_trim(m->l, lv, is_top(m, lv) ? m->l->thin_step : 0);
+}
+
+static int pull(const Merge *m, const char *child, struct storaged_error *err)
+{
+        int r = lvm_refuse_open(m->l, child, err) ?: copy_with_room(m, run_rebase, child, child, err);
+
+        if (r == 0)
+                trim(m, child);
+        return r;
+}
+
+static int allow_size_of(const Merge *m, const char *child, struct storaged_error *err)
+{
+        const Link *k = links_of(m->all, child);
+
+        return layer_allow_size(m->l, m->snapshot->lv, MAX(m->snapshot->bytes, k ? k->bytes : m->all->bytes), err);
+}
+
+static int commit(const Merge *m, const char *child, struct storaged_error *err)
+{
+        int r = lvm_refuse_open(m->l, child, err);
+
+        r = r ?: allow_size_of(m, child, err);
+        r = r ?: copy_with_room(m, run_commit, child, m->snapshot->lv, err);
+        r = r ?: replace_layer(m->l, m->vol, child, m->snapshot->lv, err);
+        if (r == 0)
+                trim(m, child);
+        return r;
+}
+
+static bool prefers_commit(const Merge *m, const char *child)
+{
+        const Link *k = m->snapshot, *above = links_of(m->all, child);
+
+        if (!layer_is_thin(m->l, k->lv) || !layer_is_thin(m->l, child) || (above && above->is_deleting) ||
+            (above ? above->bytes : m->all->bytes) < k->bytes)
+                return false;
+        return space_used_now(m->l, child) < space_used_now(m->l, k->lv) + (k->on[0] ? 0 : k->bytes / SCAN_SPEEDUP);
+}
+
+/* Into all snapshots that are based on it, except `spared`, which may be NULL. */
+static int pull_others(const Merge *m, const char *spared, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (const Link *k = m->all->links; r == 0 && k < m->all->links + m->all->n; k++)
+                if (str_eq(k->on, m->snapshot->lv) && !str_eq(k->lv, spared))
+                        r = pull(m, k->lv, err);
+        return r;
+}
+
+/* A commit would drop them, and a pull would leave them without the snapshot's data. */
+static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
+{
+        for (const Link *k = m->all->links; k < m->all->links + m->all->n; k++)
+                if (k->has_inner && str_eq(k->on, m->snapshot->lv))
+                        return links_refuse_inner(m->l, k->lv, err);
+        return m->all->has_inner && str_eq(m->all->on, m->snapshot->lv) ? links_refuse_inner(m->l, m->vol->name, err)
+                                                                        : 0;
+}
+
+static int merge(const Merge *m, const char *last, struct storaged_error *err)
+{
+        int r = pull_others(m, last, err);
+
+        if (r == 0 && last && prefers_commit(m, last))
+                return commit(m, last, err);
+        if (r == 0 && last)
+                r = pull(m, last, err);
+        r = r ?: lvm_before(m->l, "snapshot.detached", err);
+        return r ?: replace_drop(m->l, m->vol, m->snapshot->lv, err);
+}
+
+int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        AUTO(chain_let_go) ChainHold hold = { 0 };
+        const char *last = NULL;
+        int r = chain_begin(self, vol, false, &all, err);
+        Merge m = { .l = self, .vol = vol, .all = all };
+
+        r = r ?: links_find(m.l, vol, all, snap, &m.snapshot, err);
+        r = r ?: lvm_refuse_open(m.l, m.snapshot->lv, err);
+        if (r == 0 && links_users(all, m.snapshot->lv, vol->name, &last) > 0)
+                r = links_need_own(m.l, vol, all, m.snapshot, err);
+        r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
+        return r ?: refuse_inner_snapshots(&m, err) ?: merge(&m, last, err);
+}
+
+/* --- for a running QEMU */
+
+/* The guest may write meanwhile. */
+static int prepare_chain(const Merge *m, const char *child, bool commits, struct storaged_error *err)
+{
+        Lvm *l = m->l;
+        const char *lv = m->snapshot->lv;
+        const Link *above = links_of(m->all, child);
+        uint64_t more = (above ? 1 : 2) * l->thin_step;
+        int r;
+
+        if (!commits && links_of(m->all, m->snapshot->on)) {
+                r = above ? layer_change(l, child, err, "--addtag " LOOSE_TAG) : 0;
+                return r ?: make_room(l, child, space_used_now(l, lv) + more, err);
+        }
+        if (above && above->is_deleting)
+                return links_need_content(l, m->vol, above, err);
+        r = allow_size_of(m, child, err);
+        /* The tables of the guest's layer may be in QEMU's cache. */
+        r = r ?: make_room(l, lv, (above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes) + more, err);
+        return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
+}
+
+int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        AUTO(chain_let_go) ChainHold hold = { 0 };
+        const char *child;
+        int r = chain_begin(self, vol, true, &all, err);
+        Merge m = { .l = self, .vol = vol, .all = all };
+
+        r = r ?: links_find(m.l, vol, all, snap, &m.snapshot, err);
+        r = r ?: links_need_own(m.l, vol, all, m.snapshot, err);
+        r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
+        if (r != 0)
+                return r;
+        child = links_above(all, m.snapshot->lv, vol->name);
+        r = refuse_inner_snapshots(&m, err) ?: pull_others(&m, child, err);
+        return r < 0 || !child ? r : prepare_chain(&m, child, commits, err);
+}

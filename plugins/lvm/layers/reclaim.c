@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Returns unused space of a thin volume to its group. An LV can only lose its end, so a layer with gaps is copied to a
+ * new LV, which then replaces it. All layers are trimmed first, to make room for that.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "lvm/layers/chain.h"
+#include "lvm/layers/replace.h"
+#include "lvm/layers/template.h"
+#include "lvm/places.h"
+#include "lvm/space.h"
+#include "wire/json.h"
+
+#define GAIN_MIN_PERCENT 5 /* less is not worth copying the layer */
+
+/* With discard-no-unref, which Proxmox VE sets, freed clusters keep their reference. Only the tables show them. */
+static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_error *err)
+{
+        char image[2 * LVM_NAME_MAX + 96];
+        const char *const argv[] = { "qemu-img", "measure",     "--output=json", "-O", "qcow2",
+                                     "-o",       LAYER_OPTIONS, image,           NULL };
+        const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        AUTO_JSON *report = NULL;
+        uint64_t bytes;
+        int r;
+
+        (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, k->lv);
+        r = l->host->proc_run(l->host->handle, &proc, &result, err);
+        if (r < 0)
+                return r;
+        report = result.out && result.status == 0 ? json_tokener_parse(result.out) : NULL;
+        free(result.out);
+        if (!json_get(report, "required"))
+                return error_set(err, -EIO, "cannot measure the image in %s/%s: %s", l->vg, k->lv, result.last_error);
+        bytes = json_get_uint(report, "required", 0) + json_get_uint(report, "bitmaps", 0);
+        *ret = space_used_now(l, k->lv);
+        *ret = MIN(*ret, bytes);
+        return 0;
+}
+
+static int run_convert(Lvm *l, const Link *k, const char *copy, struct storaged_error *err)
+{
+        char from[PATH_MAX], to[PATH_MAX], rate[32], below[LVM_NAME_MAX + 2] = "--target-is-zero";
+        const char *const argv[] = { "qemu-img", "convert", "-p", "-n",    "-t",        "none",
+                                     "-T",       "none",    "-r", rate,    "--bitmaps", "--skip-broken-bitmaps",
+                                     "-f",       "qcow2",   "-O", "qcow2", below,       from,
+                                     to,         NULL };
+        int r = lvm_device_path(l, k->lv, from, sizeof(from), err) ?: lvm_device_path(l, copy, to, sizeof(to), err);
+
+        (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
+        if (k->on[0])
+                (void) snprintf(below, sizeof(below), "-B%s", k->on);
+        return r ?: layer_copy(l, argv, "compact", k->lv, err);
+}
+
+static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct storaged_error *err)
+{
+        uint64_t end = 0, needed = 0;
+        char copy[LVM_NAME_MAX];
+        ImageInfo info;
+        int r;
+
+        /* A copy would lose the snapshots inside the image. */
+        if (k->is_deleting || !layer_is_thin(l, k->lv) || places_read_header(l, NULL, k->lv, &info) < 0 ||
+            info.n_snapshots > 0)
+                return 0;
+        r = thin_end(l, k->lv, &end, err) ?: measure_copy(l, k, &needed, err);
+        if (r < 0 || needed + MAX(l->state.extent, end / 100 * GAIN_MIN_PERCENT) > end)
+                return r;
+        if (lvm_round_up(l, needed + spare) >= vg_find(&l->state, k->lv)->bytes)
+                return 0; /* with its spare room, the copy would be no smaller */
+        replace_name_copy(vol, copy);
+        r = lvm_before(l, "reclaim.before", err);
+        r = r ?: thin_make(l, copy, vol->vmid, k->bytes, vol->name, needed + MAX(spare, l->state.extent), err);
+        r = r ?: unfinished_end(l, copy, err);
+        r = r ?: template_pass_on(l, vol->name, copy, err);
+        r = r ?: layer_format(l, copy, k->on, k->bytes, err);
+        r = r ?: lvm_fault(l, "reclaim.made", err);
+        r = r ?: run_convert(l, k, copy, err);
+        r = r ?: replace_layer(l, vol, k->lv, copy, err);
+        if (r < 0 && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 &&
+            l->host->may_commit(l->host->handle, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
+                (void) replace_settle(l, vol, true, NULL); /* else its next use does it */
+        return r ?: thin_trim(l, k->lv, spare, err);
+}
+
+static int reclaim_layers(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
+{
+        Link top = { .bytes = all->bytes };
+        int r = thin_trim(l, vol->name, l->thin_step, err);
+
+        (void) snprintf(top.lv, sizeof(top.lv), "%.127s", vol->name);
+        memcpy(top.on, all->on, sizeof(top.on));
+        for (const Link *k = all->links; r == 0 && k < all->links + all->n; k++)
+                r = links_need_own(l, vol, all, k, err) ?: lvm_refuse_open(l, k->lv, err) ?: thin_trim(l, k->lv, 0, err);
+        for (size_t i = 0; r == 0 && i < all->n; i++)
+                r = compact(l, vol, &all->links[i], 0, err);
+        return r ?: compact(l, vol, &top, l->thin_step, err);
+}
+
+int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_error *err)
+{
+        Lvm *l = self;
+        AUTO(freep) Links *all = NULL;
+        AUTO(chain_let_go) ChainHold hold = { 0 };
+        uint64_t before, after;
+        int r = chain_begin(l, vol, false, &all, err);
+
+        if (r == -EOPNOTSUPP || (r == 0 && !layer_is_thin(l, vol->name)))
+                return error_set_param(err, -EOPNOTSUPP, "volume",
+                                       "volume %s:%s is not thin, so it has no space to return; a move converts it",
+                                       l->storage, vol->name);
+        r = r ?: chain_hold(l, vol->name, all, &hold, err);
+        if (r != 0)
+                return r;
+        before = space_of_volume(l, vol).allocated;
+        r = reclaim_layers(l, vol, all, err);
+        if (r < 0)
+                return r;
+        after = space_of_volume(l, vol).allocated;
+        *ret_bytes = before > after ? before - after : 0;
+        return 0;
+}

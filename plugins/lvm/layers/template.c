@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A template is a single layer, base-VMID-NAME.qcow2, on a read-only LV. Each node that runs one of its clones has
+ * it active with a shared lock, so lvmlockd lets nobody change or remove it meanwhile.
+ */
+#include "lvm/layers/template.h"
+
+#include <errno.h>
+
+#include "base/str.h"
+#include "lvm/layers/chain.h"
+#include "lvm/layers/layer.h"
+#include "lvm/space.h"
+
+#define SEALED_TAG "storaged-template" /* its LV is read-only */
+
+bool template_of(const Lvm *l, const char *volume, char ret[static LVM_NAME_MAX])
+{
+        return layer_get_tag(vg_find(&l->state, volume), CLONE_TAG, ret);
+}
+
+int template_pass_on(Lvm *l, const char *volume, const char *layer, struct storaged_error *err)
+{
+        char base[LVM_NAME_MAX];
+
+        return template_of(l, volume, base) ? layer_change(l, layer, err, "--addtag " CLONE_TAG "%s", base) : 0;
+}
+
+void template_name_clone(const char *base, const char *name, char ret[static STORAGED_VOLNAME_MAX])
+{
+        (void) snprintf(ret, STORAGED_VOLNAME_MAX, "%s%s%s", base, base[0] ? "/" : "", name);
+}
+
+int template_refuse(const Lvm *l, STORAGED_VOL, struct storaged_error *err)
+{
+        if (!vol->is_base)
+                return 0;
+        return error_set_param(err, -EPERM, "volume", "volume %s:%s is a template and can't be changed; clone it",
+                               l->storage, vol->name);
+}
+
+/* A layer of one of its clones, or NULL. From the end, where the volumes' own LVs are. */
+static const char *find_clone(const Lvm *l, const char *base, bool only_active)
+{
+        for (size_t i = l->state.n_lvs; i > 0; i--) {
+                const VgLv *lv = &l->state.lvs[i - 1];
+                char its[LVM_NAME_MAX];
+                DmDevice d;
+
+                if (layer_get_tag(lv, CLONE_TAG, its) && str_eq(its, base) && !str_skip(lv->name, "del-") &&
+                    (!only_active || dm_lookup(l->vg, lv->name, &d, NULL) < 0 || d.exists))
+                        return lv->name;
+        }
+        return NULL;
+}
+
+int template_hold(Lvm *l, const char *base, struct storaged_error *err)
+{
+        return base[0] ? lvm_activate(l, base, STORAGED_ACTIVATION_READ_ONLY, err) : 0;
+}
+
+int template_let_go(Lvm *l, const char *base, struct storaged_error *err)
+{
+        int r = base[0] ? vg_refresh(&l->state, &l->cmd, l->vg, err) : 0;
+
+        return r < 0 || !base[0] || find_clone(l, base, true) ? r : lvm_deactivate(l, base, err);
+}
+
+/* If `template` was interrupted before this, the first clone does it. */
+static int seal(Lvm *l, const char *base, struct storaged_error *err)
+{
+        if (layer_has_tag(l, base, SEALED_TAG))
+                return 0;
+        return lvm_deactivate(l, base, err)
+                       ?: layer_change(l, base, err,
+                                       "-pr --addtag " SEALED_TAG " --deltag " LVM_CHAIN_TAG
+                                       "vm-%s --addtag " LVM_CHAIN_TAG "%s",
+                                       base + strlen("base-"), base);
+}
+
+int template_unseal(Lvm *l, const char *base, struct storaged_error *err)
+{
+        const char *clone = find_clone(l, base, false);
+        int r;
+
+        if (clone)
+                return error_set(err, -EBUSY, "template %s:%s has linked clones, such as %s; free or move them first",
+                                 l->storage, base, clone);
+        r = lvm_deactivate(l, base, err);
+        return r < 0 || !layer_has_tag(l, base, SEALED_TAG) ? r
+                                                            : layer_change(l, base, err, "-prw --deltag " SEALED_TAG);
+}
+
+static int check_source(Lvm *l, STORAGED_VOL, const char *base, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        int r = chain_begin(l, vol, false, &all, err);
+
+        if (r != 0)
+                return r;
+        if (all->n > 0)
+                return error_set(err, -EBUSY, "volume %s:%s has snapshots, such as \"%s\"; delete them first",
+                                 l->storage, vol->name, all->links[0].snap);
+        if (all->base[0])
+                return error_set(err, -EBUSY,
+                                 "volume %s:%s is a linked clone of %s; make the template from a copy of it",
+                                 l->storage, vol->name, all->base);
+        if (vg_find(&l->state, base))
+                return error_set(err, -EEXIST, "template %s:%s already exists; rename the volume first", l->storage,
+                                 base);
+        return 0;
+}
+
+int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLNAME_MAX], struct storaged_error *err)
+{
+        Lvm *l = self;
+        enum LvmHold hold = LVM_NOT_HELD;
+        char base[LVM_NAME_MAX + 2];
+        int r;
+
+        (void) snprintf(base, sizeof(base), "base-%.124s", vol->name + strlen("vm-"));
+        r = check_source(l, vol, base, err);
+        r = r ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        r = r ?: thin_trim(l, vol->name, 0, err);
+        lvm_let_go(l, vol->name, hold);
+        r = r ?: lvm_forget(l, base, err);
+        r = r ?: lvm_before(l, "template.before", err);
+        r = r ?: layer_rename(l, vol->name, base, err);
+        r = r ?: lvm_fault(l, "template.renamed", err);
+        r = r ?: seal(l, base, err);
+        if (r == 0)
+                (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", base);
+        return r;
+}
+
+static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid, uint64_t bytes,
+                      struct storaged_error *err)
+{
+        int r = l->is_thin || layer_is_thin(l, base) ? thin_make(l, name, vmid, bytes, name, l->thin_step, err)
+                                                     : unfinished_make(l, name, vmid, bytes, name, err);
+
+        if (r < 0)
+                return r;
+        r = layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base);
+        r = r ?: layer_format(l, name, base, bytes, err);
+        r = r ?: lvm_fault(l, "clone.created", err);
+        r = r ?: lvm_deactivate(l, name, err);
+        r = r ?: unfinished_end(l, name, err);
+        if (r < 0)
+                (void) lvm_remove(l, name, NULL); /* report the first error */
+        return r;
+}
+
+int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char ret_volname[static STORAGED_VOLNAME_MAX],
+              struct storaged_error *err)
+{
+        Lvm *l = self;
+        AUTO(freep) Links *all = NULL;
+        char name[LVM_NAME_MAX];
+        const VgLv *lv = NULL;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        r = r ?: lvm_clean_up(l, err);
+        r = r ?: lvm_find(l, vol->name, &lv, err);
+        if (r == 0 && (!vol->is_base || snap))
+                return error_set_param(
+                        err, -EOPNOTSUPP, snap ? "snapshot" : "volume",
+                        "volume %s:%s: on lvm only a template can be cloned; make one with `pvesm template`",
+                        l->storage, vol->name);
+        r = r ?: links_read(l, vol, &all, err);
+        r = r ?: links_need_sound(l, vol, all, err);
+        r = r ?: lvm_new_name(l, vmid, STORAGED_FORMAT_QCOW2, NULL, name, err);
+        r = r ?: space_may_promise(l, name, all->bytes, err);
+        r = r ?: lvm_before(l, "clone.before", err);
+        r = r ?: seal(l, vol->name, err);
+        r = r ?: make_clone(l, vol->name, name, vmid, all->bytes, err);
+        if (r == 0)
+                template_name_clone(vol->name, name, ret_volname);
+        return r;
+}

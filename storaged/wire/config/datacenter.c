@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Values are text, except where Proxmox VE's API has a number or an object. */
+#include "wire/config/datacenter.h"
+
+#include <errno.h>
+
+#include "base/parse.h"
+#include "base/textfile.h"
+#include "wire/config/bwlimit.h"
+#include "wire/config/ha-config.h"
+#include "wire/network.h"
+
+#define USE_POLICY "use shutdown_policy= with conditional, freeze, failover or migrate"
+
+/* Values of the form "a=1,b=2". */
+static bool is_object(const char *key)
+{
+        static const char *const keys[] = { "crs",         "ha",        "migration", "next-id",         "notify",
+                                            "replication", "tag-style", "u2f",       "user-tag-access", "webauthn" };
+
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+                if (str_eq(key, keys[i]))
+                        return true;
+        return false;
+}
+
+static int add_list(json_object *to, const char *key, char *text)
+{
+        AUTO_JSON *list = json_object_new_array();
+        int r = list ? 0 : -ENOMEM;
+
+        while (r >= 0 && text)
+                r = json_push(list, json_object_new_string(strsep(&text, ";")));
+        return r < 0 ? r : json_add(to, key, TAKE(list));
+}
+
+static int add_value(json_object *to, const char *key, char *text)
+{
+        int64_t number;
+
+        if (str_eq(key, "registered-tags") || str_eq(key, "user-allow-list"))
+                return add_list(to, key, text);
+        if ((str_eq(key, "max_workers") || str_eq(key, "lower") || str_eq(key, "upper")) &&
+            parse_i64(text, &number) == 0)
+                return json_add_int(to, key, number);
+        return json_add_string(to, key, text);
+}
+
+static int add_object(json_object *to, const char *key, char *text)
+{
+        AUTO_JSON *o = json_object_new_object();
+        int r = 0;
+
+        while (r >= 0 && text) {
+                char *value = strsep(&text, ","), *name = strsep(&value, "=");
+
+                r = value ? add_value(o, name, value) : json_add_text(o, "type", name); /* "migration: secure" */
+        }
+        return r < 0 ? r : json_add_new(to, key, TAKE(o));
+}
+
+typedef struct Reader {
+        const OptionsFormat *format;
+        json_object *options, *lines; /* by key: its value, and the number of its line */
+        IgnoredLines *ignored;
+} Reader;
+
+static int note_option(const Reader *p, unsigned number, const char *key, const char *value)
+{
+        const char *reason = p->format->check(key, value);
+        unsigned earlier = (unsigned) json_get_uint(p->lines, key, 0);
+
+        if (reason)
+                return ignored_add(p->ignored, number, "'%.64s' is ignored: %s", key, reason)
+                               ?: json_add_uint(p->lines, key, number);
+        if (earlier > 0 && ignored_add(p->ignored, earlier, "'%.64s' is ignored: line %u replaces it", key, number) < 0)
+                return -ENOMEM;
+        return json_add_uint(p->lines, key, number);
+}
+
+/* Values are never quoted: that of http_proxy has a password. */
+static int add_line(const Reader *p, const TextLine *line, unsigned number)
+{
+        AUTO(freep) char *copy = strndup(line->s, line->len);
+        char *key, *value;
+        int r;
+
+        if (!copy)
+                return -ENOMEM;
+        key = copy + strspn(copy, " \t");
+        if (*key == '#' || (size_t) (key - copy) == line->len)
+                return 0;
+        value = key + strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789_-");
+        if (value == key || *value != ':')
+                return ignored_add(p->ignored, number,
+                                   "this line is ignored: write 'key: value', with the key in lower case and no blank "
+                                   "before the colon");
+        *value++ = '\0';
+        value += strspn(value, " \t");
+        if (key != copy && !p->format->allows_indent)
+                return ignored_add(p->ignored, number, "'%.64s' is ignored: remove the blanks before it", key);
+        r = note_option(p, number, key, value);
+        return r < 0 ? r : is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
+}
+
+int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
+                     IgnoredLines *ignored)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        AUTO_JSON *options = json_object_new_object(), *lines = json_object_new_object();
+        const Reader reader = { format, options, lines, ignored };
+        int r = options && lines ? textfile_read(text, len, TEXTFILE_TRIM, &file) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
+                r = add_line(&reader, &file.lines[i], (unsigned) i + 1);
+        if (r >= 0)
+                *ret = TAKE(options);
+        return r;
+}
+
+/* The keys are those of Proxmox VE 8 and 9. Only the values that storaged uses are checked. */
+static const char *check_datacenter(const char *key, const char *value)
+{
+        static const char *const keys[] = { "bwlimit",
+                                            "consent-text",
+                                            "console",
+                                            "description",
+                                            "email_from",
+                                            "fencing",
+                                            "http_proxy",
+                                            "keyboard",
+                                            "language",
+                                            "location",
+                                            "mac_prefix",
+                                            "max_workers",
+                                            "migration_unsecure",
+                                            "registered-tags" };
+        enum ha_shutdown_policy policy;
+
+        if (str_eq(key, "ha") && ha_shutdown_policy_parse(value, &policy) < 0)
+                return USE_POLICY;
+        if (str_eq(key, "bwlimit") && !bwlimit_is_valid(value))
+                return "use a list like default=10240,move=5120, of clone, default, migration, move and restore";
+        if (str_eq(key, "fencing") && (str_eq(value, "auto") || str_eq(value, "manual")))
+                return "storaged's fencing is set in cluster.cfg";
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+                if (str_eq(key, keys[i]))
+                        return NULL;
+        return is_object(key) ? NULL : "there is no such key";
+}
+
+/* Proxmox VE reads indented lines, too. */
+const OptionsFormat datacenter_format = { .allows_indent = true, .check = check_datacenter };
+
+/* --- writing */
+
+static bool is_migration(const char *value)
+{
+        char copy[256], *rest = copy;
+        unsigned n_types = 0, n_networks = 0;
+
+        if ((size_t) snprintf(copy, sizeof(copy), "%s", value) >= sizeof(copy))
+                return false;
+        while (rest) {
+                const char *part = strsep(&rest, ","), *network = str_skip(part, "network=");
+                const char *type = str_skip(part, "type=") ?: part;
+
+                if (network && strchr(network, '/') && network_is_valid(network))
+                        n_networks++;
+                else if (str_eq(type, "secure") || str_eq(type, "insecure"))
+                        n_types++;
+                else
+                        return false;
+        }
+        return n_types <= 1 && n_networks <= 1;
+}
+
+/* Stricter than the reader, which skips what a later Proxmox VE may add. */
+const char *datacenter_judge(const char *key, const char *value)
+{
+        if (str_has_control(value))
+                return "remove its control characters";
+        if (str_eq(key, "migration") && !is_migration(value))
+                return "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24";
+        if (str_eq(key, "ha") && (!str_skip(value, "shutdown_policy=") || strchr(value, ',')))
+                return USE_POLICY;
+        return check_datacenter(key, value);
+}
+
+static bool sets_any(const TextLine *line, const struct storaged_pair *pairs, size_t n_pairs)
+{
+        for (size_t i = 0; i < n_pairs; i++) {
+                const char *rest = str_skip(line->s + strspn(line->s, " \t"), pairs[i].key);
+
+                if (rest && *rest == ':')
+                        return true;
+        }
+        return false;
+}
+
+int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pairs, size_t n_pairs, StrBuf *ret)
+{
+        AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
+        int r = textfile_read(text, len, 0, &file);
+
+        strbuf_adds(ret, "");
+        for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
+                if (!sets_any(&file.lines[i], pairs, n_pairs))
+                        strbuf_addf(ret, "%.*s\n", (int) file.lines[i].len, file.lines[i].s);
+        for (size_t i = 0; i < n_pairs; i++)
+                if (pairs[i].value)
+                        strbuf_addf(ret, "%s: %s\n", pairs[i].key, pairs[i].value);
+        return r < 0 ? r : strbuf_error(ret);
+}

@@ -1,0 +1,518 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One table of keys serves both the files and the commands that change them. In a file, a mistake costs its line, or
+ * its section if that makes no sense without the line. In a command it is an error.
+ */
+#include "wire/config/ha-config.h"
+
+#include <stdarg.h>
+
+#include "base/macro.h"
+#include "base/parse.h"
+
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define LETTERS_AND_DIGITS LETTERS "0123456789"
+#define SEPARATORS ",; \t"
+#define ID_MAX 128u
+#define SHOWN_SIZE 64
+
+#define BIT(type) (1u << (type))
+#define RESOURCES (BIT(HA_TYPE_VM) | BIT(HA_TYPE_UNIT))
+#define RULES (BIT(HA_TYPE_NODE_AFFINITY) | BIT(HA_TYPE_RESOURCE_AFFINITY))
+#define WITH_NODES (BIT(HA_TYPE_GROUP) | BIT(HA_TYPE_NODE_AFFINITY))
+
+#define USE_NAME "use letters, digits, '-' and '_', and begin with a letter"
+#define USE_RESOURCE "use vm:ID or unit:NAME, with letters, digits and - _ . + @ :"
+
+const char *const ha_file_names[HA_FILE_MAX] = { "ha/resources.cfg", "ha/groups.cfg", "ha/rules.cfg" };
+const char *const ha_type_names[HA_TYPE_MAX] = { "vm", "unit", "group", "node-affinity", "resource-affinity" };
+const char *const ha_request_names[HA_REQUEST_MAX] = { "started", "stopped", "disabled", "ignored" };
+
+static const struct {
+        unsigned types;
+        const char *advice;
+} files[HA_FILE_MAX] = {
+        [HA_FILE_RESOURCES] = { RESOURCES, "use vm for a libvirt guest, or unit for a systemd unit" },
+        [HA_FILE_GROUPS] = { BIT(HA_TYPE_GROUP), "use group" },
+        [HA_FILE_RULES] = { RULES, "use node-affinity or resource-affinity" },
+};
+
+static int find_name(const char *const *names, size_t n, const char *name)
+{
+        for (size_t i = 0; i < n; i++)
+                if (str_eq(names[i], name))
+                        return (int) i;
+        return -EINVAL;
+}
+
+static bool is_made_of(const char *s, const char *first, const char *rest)
+{
+        return *s && strchr(first, *s) && s[strspn(s, rest)] == '\0' && strlen(s) <= ID_MAX;
+}
+
+static bool is_name(const char *s)
+{
+        return is_made_of(s, LETTERS, LETTERS_AND_DIGITS "-_");
+}
+
+/* It becomes a file name and an argument of systemctl, so it has no slash and does not begin with '.' or '-'. */
+static bool is_resource_name(const char *s)
+{
+        return is_made_of(s, LETTERS_AND_DIGITS "_", LETTERS_AND_DIGITS "-_.+@:");
+}
+
+int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *err)
+{
+        const char *name = str_skip(text, "vm:") ?: str_skip(text, "unit:");
+        char shown[SHOWN_SIZE];
+        uint32_t vmid;
+
+        if (parse_vmid(text, strlen(text), &vmid) == 0)
+                return str_printf(ret, "vm:%s", text) < 0 ? error_oom(err) : 0;
+        if (!name || !is_resource_name(name))
+                return error_set_param(err, -EINVAL, "sid", "invalid resource '%s': " USE_RESOURCE,
+                                       str_show(text, strlen(text), shown, sizeof(shown)));
+        return str_printf(ret, "%s", text) < 0 ? error_oom(err) : 0;
+}
+
+int ha_shutdown_policy_parse(const char *text, enum ha_shutdown_policy *ret)
+{
+        static const char *const names[HA_POLICY_MAX] = { "conditional", "freeze", "failover", "migrate" };
+        int policy = HA_POLICY_CONDITIONAL;
+
+        for (const char *s = text; s && *s; s += strcspn(s, ","), s += strspn(s, ", \t")) {
+                const char *value = str_skip(s, "shutdown_policy=");
+                char word[16];
+
+                if (!memchr(s, '=', strcspn(s, ",")))
+                        return -EINVAL;
+                if (!value)
+                        continue;
+                (void) snprintf(word, sizeof(word), "%.*s", (int) strcspn(value, ", \t"), value);
+                policy = find_name(names, HA_POLICY_MAX, word);
+                if (policy < 0)
+                        return policy;
+        }
+        *ret = (enum ha_shutdown_policy) policy;
+        return 0;
+}
+
+/* --- values: each returns 0, -EINVAL or -ENOMEM */
+
+static int read_state(HaSection *s, const char *value)
+{
+        int found = find_name(ha_request_names, HA_REQUEST_MAX, str_eq(value, "enabled") ? "started" : value);
+
+        if (found < 0)
+                return found;
+        s->request = (enum ha_request) found;
+        return 0;
+}
+
+static int read_number(const char *value, unsigned max, unsigned *ret)
+{
+        uint64_t number;
+
+        if (parse_u64(value, &number) < 0 || number > max)
+                return -EINVAL;
+        *ret = (unsigned) number;
+        return 0;
+}
+
+static int read_max_restart(HaSection *s, const char *value)
+{
+        return read_number(value, HA_TRIES_MAX, &s->max_restart);
+}
+
+static int read_max_relocate(HaSection *s, const char *value)
+{
+        return read_number(value, HA_TRIES_MAX, &s->max_relocate);
+}
+
+/* A key without a value is true. */
+static int read_flag(const char *value, bool *ret)
+{
+        return parse_bool(*value ? value : "1", ret) < 0 ? -EINVAL : 0;
+}
+
+static int read_failback(HaSection *s, const char *value)
+{
+        return read_flag(value, &s->has_failback);
+}
+
+static int read_nofailback(HaSection *s, const char *value)
+{
+        bool is_set = false;
+        int r = read_flag(value, &is_set);
+
+        s->has_failback = !is_set;
+        return r;
+}
+
+static int read_strict(HaSection *s, const char *value)
+{
+        return read_flag(value, &s->is_strict);
+}
+
+static int read_disable(HaSection *s, const char *value)
+{
+        return read_flag(value, &s->is_disabled);
+}
+
+static int read_unused_flag(HaSection *s, const char *value)
+{
+        bool unused;
+
+        (void) s;
+        return read_flag(value, &unused);
+}
+
+static int read_group(HaSection *s, const char *value)
+{
+        return is_name(value) ? str_set(&s->group, value) : -EINVAL;
+}
+
+static int read_domain(HaSection *s, const char *value)
+{
+        return *value && !strchr(value, '/') && !str_has_control(value) ? str_set(&s->domain, value) : -EINVAL;
+}
+
+static int read_affinity(HaSection *s, const char *value)
+{
+        s->is_negative = str_eq(value, "negative");
+        return s->is_negative || str_eq(value, "positive") ? 0 : -EINVAL;
+}
+
+static bool is_utf8(const char *s, size_t len)
+{
+        for (size_t n; len > 0; s += n, len -= n)
+                if (!*s || (n = str_utf8_sequence(s, len)) == 0)
+                        return false;
+        return true;
+}
+
+/* Proxmox VE writes ':', '%' and all that is not ASCII as %XX. A text that does not decode to UTF-8 is literal. */
+static int read_comment(HaSection *s, const char *value)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        for (const char *c = value; *c; c++) {
+                char digits[3] = "";
+
+                if (*c == '%')
+                        (void) snprintf(digits, sizeof(digits), "%.2s", c + 1);
+                if (strspn(digits, "0123456789abcdefABCDEF") == 2) {
+                        strbuf_addc(&b, (char) strtoul(digits, NULL, 16));
+                        c += 2;
+                } else {
+                        strbuf_addc(&b, *c);
+                }
+        }
+        return strbuf_error(&b) ?: str_set(&s->comment, is_utf8(b.data, b.len) ? b.data : value);
+}
+
+static int read_volumes(HaSection *s, const char *value)
+{
+        int r = strlist_split(&s->volumes, value, SEPARATORS);
+
+        for (size_t i = 0; r >= 0 && i < s->volumes.n; i++) {
+                const char *volume = s->volumes.items[i], *colon = strchr(volume, ':');
+
+                if (!colon || colon == volume || !colon[1] || str_has_control(volume))
+                        r = -EINVAL;
+        }
+        return r;
+}
+
+static bool has_duplicate(StrList *l)
+{
+        strlist_sort(l);
+        for (size_t i = 1; i < l->n; i++)
+                if (str_eq(l->items[i - 1], l->items[i]))
+                        return true;
+        return false;
+}
+
+static int read_nodes(HaSection *s, const char *value)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+
+        if (strlist_split(&words, value, SEPARATORS) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < words.n; i++) {
+                char *priority = words.items[i];
+                const char *name = strsep(&priority, ":");
+                HaRankedNode node = { 0 };
+
+                if (!is_made_of(name, LETTERS_AND_DIGITS, LETTERS_AND_DIGITS "-_.") ||
+                    (priority && read_number(priority, HA_PRIORITY_MAX, &node.priority) < 0))
+                        return -EINVAL;
+                if (VEC_PUSH(&s->nodes, node) < 0 || str_set(&s->nodes.items[s->nodes.n - 1].name, name) < 0)
+                        return -ENOMEM;
+        }
+        return words.n == 0 || has_duplicate(&words) ? -EINVAL : 0;
+}
+
+static int read_resources(HaSection *s, const char *value)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, value, SEPARATORS);
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+                AUTO(freep) char *id = NULL;
+                const char *container = str_skip(words.items[i], "ct:");
+
+                /* A container of Proxmox VE is merely an unknown resource: the rule still holds for the others. */
+                if (container && is_resource_name(container))
+                        r = strlist_adds(&s->resources, words.items[i]);
+                else
+                        r = ha_resource_id_parse(words.items[i], &id, NULL) ?: strlist_adds(&s->resources, id);
+        }
+        return r < 0 ? r : words.n == 0 || has_duplicate(&s->resources) ? -EINVAL : 0;
+}
+
+/* --- sections */
+
+/* A default is not always safe: a misspelt `stopped` would start the guest, a misspelt volume go unfenced. */
+enum loss {
+        LOSES_LINE,
+        LOSES_CONTROL, /* the resource is left alone, as with `state ignored` */
+        LOSES_SECTION,
+        STAYS_STRICT,
+};
+
+typedef struct Key {
+        const char *name;
+        unsigned types, required; /* sets of enum ha_type */
+        int (*read)(HaSection *s, const char *value);
+        const char *advice;
+        enum loss loss; /* by an invalid value */
+} Key;
+
+static const Key keys[] = {
+        { "comment", RESOURCES | RULES | BIT(HA_TYPE_GROUP), 0, read_comment, "use plain text" },
+        { "state", RESOURCES, 0, read_state, "use started, stopped, disabled or ignored", LOSES_CONTROL },
+        { "group", RESOURCES, 0, read_group, USE_NAME },
+        { "failback", RESOURCES, 0, read_failback, "use 0 or 1" },
+        { "max_restart", RESOURCES, 0, read_max_restart, "use a number from 0 to 1000" },
+        { "max_relocate", RESOURCES, 0, read_max_relocate, "use a number from 0 to 1000" },
+        { "auto-rebalance", RESOURCES, 0, read_unused_flag, "use 0 or 1" }, /* for Proxmox VE's load balancer */
+        { "domain", BIT(HA_TYPE_VM), 0, read_domain, "use the name of a libvirt domain", LOSES_CONTROL },
+        { "volumes", BIT(HA_TYPE_UNIT), 0, read_volumes, "use a list of STORAGE:NAME", LOSES_CONTROL },
+        { "nodes", WITH_NODES, WITH_NODES, read_nodes,
+          "use a list like n1:2,n2, with each node once and priorities up to 1000", LOSES_SECTION },
+        { "restricted", BIT(HA_TYPE_GROUP), 0, read_strict, "use 0 or 1", STAYS_STRICT },
+        { "nofailback", BIT(HA_TYPE_GROUP), 0, read_nofailback, "use 0 or 1" },
+        { "resources", RULES, RULES, read_resources, "use a list like vm:100,unit:web, with each resource once",
+          LOSES_SECTION },
+        { "strict", BIT(HA_TYPE_NODE_AFFINITY), 0, read_strict, "use 0 or 1", STAYS_STRICT },
+        { "affinity", RULES, BIT(HA_TYPE_RESOURCE_AFFINITY), read_affinity, "use positive or negative", LOSES_SECTION },
+        { "disable", RULES, 0, read_disable, "use 0 or 1" },
+};
+
+typedef struct Reader {
+        IgnoredLines *ignored; /* NULL: the first mistake is an error */
+        struct storaged_error *err;
+        const Section *from;
+        HaSection to;
+        unsigned lines[ELEMENTSOF(keys)]; /* where each key was found */
+        bool is_ignored, is_left_alone;
+} Reader;
+
+static void section_deinit(HaSection *s)
+{
+        VEC_EACH (node, &s->nodes)
+                free(node->name);
+        VEC_DEINIT(&s->nodes);
+        strlist_deinit(&s->resources);
+        strlist_deinit(&s->volumes);
+        free(s->id);
+        free(s->comment);
+        free(s->group);
+        free(s->domain);
+}
+
+__attribute__((format(printf, 5, 6))) static int complain(Reader *p, unsigned line, const char *key, enum loss loss,
+                                                          const char *format, ...)
+{
+        static const char *const losses[] = {
+                [LOSES_LINE] = "this line is ignored",
+                [LOSES_CONTROL] = "the resource is ignored",
+                [LOSES_SECTION] = "the section is ignored",
+                [STAYS_STRICT] = "it counts as 1",
+        };
+        char type[SHOWN_SIZE], id[SHOWN_SIZE], text[256];
+        va_list ap;
+
+        va_start(ap, format);
+        (void) vsnprintf(text, sizeof(text), format, ap);
+        va_end(ap);
+        (void) str_show(p->from->type, strlen(p->from->type), type, sizeof(type));
+        (void) str_show(p->from->id, strlen(p->from->id), id, sizeof(id));
+        if (!p->ignored)
+                return error_set_param(p->err, -EINVAL, key, "%s '%s': %s", type, id, text);
+        p->is_ignored |= loss == LOSES_SECTION;
+        p->is_left_alone |= loss == LOSES_CONTROL;
+        return ignored_add(p->ignored, line, "%s '%s': %s; %s", type, id, text, losses[loss]);
+}
+
+static int read_pair(Reader *p, const SectionPair *pair)
+{
+        char shown[SHOWN_SIZE];
+        size_t i = 0;
+        int r;
+
+        while (i < ELEMENTSOF(keys) && !(str_eq(keys[i].name, pair->key) && keys[i].types & BIT(p->to.type)))
+                i++;
+        if (i == ELEMENTSOF(keys))
+                return complain(p, pair->line, pair->key, LOSES_LINE, "unknown key '%s'",
+                                str_show(pair->key, strlen(pair->key), shown, sizeof(shown)));
+        if (p->lines[i] > 0)
+                return complain(p, pair->line, pair->key, LOSES_LINE, "'%s' is set twice", pair->key);
+        p->lines[i] = pair->line ?: 1;
+        r = strcspn(pair->value, "\r\n") == pair->value_len ? keys[i].read(&p->to, pair->value) : -EINVAL;
+        if (r != -EINVAL)
+                return r;
+        p->to.is_strict |= keys[i].loss == STAYS_STRICT;
+        return complain(p, pair->line, pair->key, keys[i].loss, "invalid %s '%s': %s", pair->key,
+                        str_show(pair->value, pair->value_len, shown, sizeof(shown)), keys[i].advice);
+}
+
+static int check_whole(Reader *p)
+{
+        const HaSection *s = &p->to;
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (keys[i].required & BIT(s->type) && p->lines[i] == 0)
+                        return complain(p, s->line, keys[i].name, LOSES_SECTION, "'%s' is missing: %s", keys[i].name,
+                                        keys[i].advice);
+        if (s->type == HA_TYPE_RESOURCE_AFFINITY && s->resources.n < 2)
+                return complain(p, s->line, "resources", LOSES_SECTION, "it has one resource: name at least two");
+        VEC_EACH (node, &s->nodes)
+                if (s->is_negative && node->priority > 0)
+                        return complain(p, s->line, "nodes", LOSES_SECTION,
+                                        "nodes to avoid have no priorities: remove them");
+        return 0;
+}
+
+static int read_section(Reader *p, enum ha_file file)
+{
+        const Section *s = p->from;
+        int type = find_name(ha_type_names, HA_TYPE_MAX, s->type), r;
+        bool is_resource = file == HA_FILE_RESOURCES;
+
+        if (type < 0 || !(files[file].types & BIT(type)))
+                return complain(p, s->line, "type", LOSES_SECTION, "unsupported type: %s", files[file].advice);
+        if (!(is_resource ? is_resource_name(s->id) : is_name(s->id)))
+                return complain(p, s->line, NULL, LOSES_SECTION, "invalid id: %s",
+                                is_resource ? USE_RESOURCE : USE_NAME);
+        p->to = (HaSection) {
+                .type = (enum ha_type) type, .line = s->line, .max_restart = 1, .max_relocate = 1, .has_failback = true
+        };
+        r = is_resource ? str_printf(&p->to.id, "%s:%s", s->type, s->id) : str_set(&p->to.id, s->id);
+        for (size_t i = 0; r >= 0 && i < s->n_pairs; i++)
+                r = read_pair(p, &s->pairs[i]);
+        if (p->is_left_alone)
+                p->to.request = HA_REQUEST_IGNORED;
+        return r < 0 || p->is_ignored ? r : check_whole(p);
+}
+
+int ha_section_check(enum ha_file file, const Section *s, struct storaged_error *err)
+{
+        Reader p = { .err = err, .from = s };
+        int r = read_section(&p, file);
+
+        section_deinit(&p.to);
+        return r == -ENOMEM ? error_oom(err) : r;
+}
+
+/* --- files */
+
+static int compare_lines(const void *a, const void *b)
+{
+        const HaSection *x = a, *y = b;
+
+        return (x->line > y->line) - (x->line < y->line);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+        return strcmp(((const HaSection *) a)->id, ((const HaSection *) b)->id) ?: compare_lines(a, b);
+}
+
+/* Sorts them by id, and keeps the first of each. */
+static int drop_duplicates(HaSections *list, IgnoredLines *ignored)
+{
+        size_t n = 1;
+        int r = 0;
+
+        qsort(list->items, list->n, sizeof(*list->items), compare_ids);
+        for (size_t i = 1; i < list->n; i++) {
+                HaSection *s = &list->items[i];
+
+                if (!str_eq(s->id, list->items[n - 1].id)) {
+                        list->items[n++] = *s;
+                        continue;
+                }
+                r = r
+                            ?: ignored_add(ignored, s->line,
+                                           "'%s' is already defined in line %u; the section is ignored", s->id,
+                                           list->items[n - 1].line);
+                section_deinit(s);
+        }
+        list->n = n;
+        return r;
+}
+
+int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len)
+{
+        AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
+        AUTO(section_file_deinit) SectionFile parsed = SECTION_FILE_INIT;
+        HaSections *list = &c->files[file];
+        int r = textfile_read(text, len, 0, &lines) ?: section_file_parse(&lines, &parsed);
+
+        for (size_t i = 0; r >= 0 && i < parsed.n_warnings; i++)
+                r = ignored_add(&c->ignored[file], parsed.warnings[i].line, "%s", parsed.warnings[i].text);
+        for (size_t i = 0; r >= 0 && i < parsed.n_sections; i++) {
+                Reader p = { .ignored = &c->ignored[file], .from = &parsed.sections[i] };
+
+                r = read_section(&p, file);
+                if (r >= 0 && !p.is_ignored)
+                        r = VEC_PUSH(list, p.to);
+                if (r < 0 || p.is_ignored)
+                        section_deinit(&p.to);
+        }
+        if (r < 0 || list->n == 0)
+                return r;
+        r = drop_duplicates(list, &c->ignored[file]);
+        if (file == HA_FILE_RULES)
+                qsort(list->items, list->n, sizeof(*list->items), compare_lines);
+        return r;
+}
+
+static int compare_with_id(const void *id, const void *section)
+{
+        return strcmp(id, ((const HaSection *) section)->id);
+}
+
+const HaSection *ha_config_find(const HaConfig *c, enum ha_file file, const char *id)
+{
+        const HaSections *list = &c->files[file];
+
+        if (file != HA_FILE_RULES && list->n > 0)
+                return bsearch(id, list->items, list->n, sizeof(*list->items), compare_with_id);
+        VEC_EACH (s, list)
+                if (str_eq(s->id, id))
+                        return s;
+        return NULL;
+}
+
+void ha_config_deinit(HaConfig *c)
+{
+        for (size_t i = 0; i < HA_FILE_MAX; i++) {
+                VEC_EACH (s, &c->files[i])
+                        section_deinit(s);
+                VEC_DEINIT(&c->files[i]);
+                ignored_deinit(&c->ignored[i]);
+        }
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The configuration of high availability, in the files of Proxmox VE 8 and 9: ha/resources.cfg, ha/groups.cfg,
+ * ha/rules.cfg, and the option `ha` of datacenter.cfg. This checks each section by itself; core/ha/rules/policy.h
+ * checks how they fit together. Pure; fuzzed.
+ */
+#include "base/ignored.h"
+#include "base/str.h"
+#include "wire/config/section.h"
+
+#define HA_TRIES_MAX 1000u    /* of max_restart and max_relocate */
+#define HA_PRIORITY_MAX 1000u /* of a node in a group or rule */
+
+enum ha_file {
+        HA_FILE_RESOURCES,
+        HA_FILE_GROUPS,
+        HA_FILE_RULES,
+        HA_FILE_MAX,
+};
+
+enum ha_type {
+        HA_TYPE_VM,   /* a libvirt domain */
+        HA_TYPE_UNIT, /* a systemd unit */
+        HA_TYPE_GROUP,
+        HA_TYPE_NODE_AFFINITY,
+        HA_TYPE_RESOURCE_AFFINITY,
+        HA_TYPE_MAX,
+};
+
+enum ha_request {
+        HA_REQUEST_STARTED,
+        HA_REQUEST_STOPPED,
+        HA_REQUEST_DISABLED, /* stopped, and moved only by a command */
+        HA_REQUEST_IGNORED,
+        HA_REQUEST_MAX,
+};
+
+enum ha_shutdown_policy {
+        HA_POLICY_CONDITIONAL, /* freeze for a reboot, else fail over */
+        HA_POLICY_FREEZE,
+        HA_POLICY_FAILOVER,
+        HA_POLICY_MIGRATE,
+        HA_POLICY_MAX,
+};
+
+typedef struct HaRankedNode {
+        char *name;
+        unsigned priority; /* the highest wins */
+} HaRankedNode;
+
+/* A section of one of the files. Texts that are not set are NULL. */
+typedef struct HaSection {
+        enum ha_type type;
+        char *id; /* of a resource with its type: vm:100 */
+        char *comment;
+        unsigned line;
+
+        /* resources */
+        enum ha_request request;
+        char *group, *domain;
+        StrList volumes;
+        unsigned max_restart, max_relocate;
+
+        /* groups and rules */
+        VEC(HaRankedNode) nodes;
+        StrList resources; /* sorted */
+        bool is_strict;    /* also `restricted` */
+        bool is_negative, is_disabled;
+
+        bool has_failback; /* resources and groups */
+} HaSection;
+
+typedef VEC(HaSection) HaSections;
+
+typedef struct HaConfig {
+        HaSections files[HA_FILE_MAX]; /* resources and groups are sorted by id; rules keep their order */
+        IgnoredLines ignored[HA_FILE_MAX];
+} HaConfig;
+
+extern const char *const ha_file_names[HA_FILE_MAX]; /* below the cluster directory */
+extern const char *const ha_type_names[HA_TYPE_MAX];
+extern const char *const ha_request_names[HA_REQUEST_MAX];
+
+/* A configuration starts zeroed, which is that of three missing files. */
+void ha_config_deinit(HaConfig *c);
+/* Reads one file, once. Accepts any text: what has no effect is listed in c->ignored. 0 or -ENOMEM. */
+int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len);
+/* The section with this id. Borrowed, or NULL. */
+const HaSection *ha_config_find(const HaConfig *c, enum ha_file file, const char *id);
+
+/* Checks a section before it is written. -EINVAL, with the key in err->param, if a part of it would be ignored. */
+int ha_section_check(enum ha_file file, const Section *s, struct storaged_error *err);
+/* Checks the id of a resource, and turns 100 into vm:100. The caller frees *ret. */
+int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *err);
+/* Reads the value of `ha` in datacenter.cfg; NULL is the default. Other options in it are skipped. 0 or -EINVAL. */
+int ha_shutdown_policy_parse(const char *text, enum ha_shutdown_policy *ret);

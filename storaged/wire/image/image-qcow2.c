@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The qcow2 header and snapshot table (docs/interop/qcow2.txt of QEMU describes the format). Usually the first 4 KiB
+ * contain everything; a backing file name further out needs one more read of at most 1023 bytes. All numbers are
+ * big-endian and are checked against QEMU's own limits before use.
+ */
+#include "wire/image/image.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define QCOW2_MAGIC 0x514649fbu /* "QFI\xfb" */
+#define QCOW2_HEAD 4096
+#define QCOW2_INCOMPAT_DATA_FILE (1u << 2)
+#define QCOW2_INCOMPAT_KNOWN 0x1fu
+#define QCOW2_EXT_BITMAPS 0x23852875u
+#define QCOW2_EXT_DATA_FILE 0x44415441u
+#define QCOW2_EXT_BACKING_FORMAT 0xe2792acau
+#define QCOW2_EXTENSIONS_MAX 1024
+#define QCOW2_L1_MAX (32u << 20)
+#define QCOW2_REFTABLE_MAX (8u << 20)
+#define QCOW2_EMPTY_BLOCKS_MAX 64
+#define QCOW2_SNAP_HEAD 40
+#define QCOW2_SNAP_EXTRA_MAX 1024u
+#define QCOW2_SNAP_TABLE_MAX (1024ull * 65536)
+
+static uint16_t be16(const uint8_t *p)
+{
+        return (uint16_t) (p[0] << 8 | p[1]);
+}
+
+static uint32_t be32(const uint8_t *p)
+{
+        return (uint32_t) be16(p) << 16 | be16(p + 2);
+}
+
+static uint64_t be64(const uint8_t *p)
+{
+        return (uint64_t) be32(p) << 32 | be32(p + 4);
+}
+
+/* The end of a table; 0: invalid, as it is beyond 2^63 or doesn't begin with a cluster. */
+static uint64_t table_end(uint64_t offset, uint64_t n, uint64_t cluster)
+{
+        if (offset == 0 || offset % cluster || offset > (uint64_t) INT64_MAX - n)
+                return 0;
+        return offset + n;
+}
+
+static int check_tables(const uint8_t *h, uint32_t cluster_bits, ImageInfo *info)
+{
+        uint64_t cluster = 1ull << cluster_bits;
+        uint64_t l1 = (uint64_t) be32(h + 36) * 8, reftable = (uint64_t) be32(h + 56) << cluster_bits;
+        uint64_t end = 0, e;
+
+        if (l1 > QCOW2_L1_MAX || reftable > QCOW2_REFTABLE_MAX || reftable == 0)
+                return -EBADMSG;
+        e = table_end(be64(h + 48), reftable, cluster);
+        if (!e)
+                return -EBADMSG;
+        end = e;
+        if (l1 > 0) {
+                e = table_end(be64(h + 40), l1, cluster);
+                if (!e)
+                        return -EBADMSG;
+                end = e > end ? e : end;
+        }
+        info->n_snapshots = be32(h + 60);
+        info->snapshots_offset = be64(h + 64);
+        if (info->n_snapshots > IMAGE_SNAPSHOTS_MAX)
+                return -EBADMSG;
+        if (info->n_snapshots > 0 && !table_end(info->snapshots_offset, 0, cluster))
+                return -EBADMSG;
+        info->metadata_end = end;
+        return 0;
+}
+
+/* The beginning of the file, and the function that reads the rest. */
+typedef struct Head {
+        ImageReadFn read;
+        void *userdata;
+        uint8_t data[QCOW2_HEAD];
+        size_t n;
+} Head;
+
+static int read_all(ImageReadFn read, void *userdata, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t k = read(userdata, buf, n, offset);
+
+        if (k < 0)
+                return (int) k;
+        return (size_t) k == n ? 0 : -EBADMSG;
+}
+
+static int head_copy(const Head *h, void *buf, size_t n, uint64_t offset)
+{
+        if (offset <= h->n && n <= h->n - offset) {
+                memcpy(buf, h->data + offset, n);
+                return 0;
+        }
+        return read_all(h->read, h->userdata, buf, n, offset);
+}
+
+/* The header extensions. As in QEMU, they end where the backing file's name begins, or with the first cluster. */
+static int read_extensions(const Head *h, uint64_t at, uint64_t end, ImageInfo *info)
+{
+        for (unsigned i = 0; at < end; i++) {
+                uint8_t ext[8];
+                uint32_t type, len;
+                int r = head_copy(h, ext, sizeof(ext), at);
+
+                if (r < 0)
+                        return r;
+                type = be32(ext);
+                len = be32(ext + 4);
+                at += sizeof(ext);
+                if (type == 0)
+                        return 0;
+                if (i == QCOW2_EXTENSIONS_MAX || at > end || len > end - at)
+                        return -EBADMSG;
+                if (type == QCOW2_EXT_BITMAPS)
+                        info->has_bitmaps = true;
+                if (type == QCOW2_EXT_DATA_FILE)
+                        info->has_data_file = true;
+                if (type == QCOW2_EXT_DATA_FILE && len < sizeof(info->data_file)) {
+                        info->data_file[len] = '\0';
+                        r = head_copy(h, info->data_file, len, at);
+                        if (r < 0)
+                                return r;
+                }
+                if (type == QCOW2_EXT_BACKING_FORMAT) {
+                        if (len >= sizeof(info->backing_format))
+                                return -EBADMSG;
+                        memset(info->backing_format, 0, sizeof(info->backing_format));
+                        r = head_copy(h, info->backing_format, len, at);
+                        if (r < 0)
+                                return r;
+                }
+                at += ((uint64_t) len + 7) / 8 * 8;
+        }
+        return 0;
+}
+
+static int read_backing(const Head *h, ImageInfo *info)
+{
+        uint64_t offset = be64(h->data + 8);
+        uint32_t len = be32(h->data + 16);
+        int r;
+
+        if (offset == 0 || len == 0)
+                return 0;
+        if (len >= sizeof(info->backing) || offset > (uint64_t) INT64_MAX - len)
+                return -EBADMSG;
+        r = head_copy(h, info->backing, len, offset);
+        if (r < 0)
+                return r;
+        info->backing[len] = '\0';
+        return strlen(info->backing) == len ? 0 : -EBADMSG;
+}
+
+int image_qcow2_read(ImageReadFn read, void *userdata, ImageInfo *ret)
+{
+        Head h = { .read = read, .userdata = userdata };
+        ImageInfo info = { 0 };
+        uint32_t version, cluster_bits, header_len = 72;
+        uint64_t extensions_end;
+        ssize_t n = read(userdata, h.data, sizeof(h.data), 0);
+        int r;
+
+        if (n < 0)
+                return (int) n;
+        h.n = (size_t) n;
+        if (n < 72 || be32(h.data) != QCOW2_MAGIC)
+                return -EBADMSG;
+        version = be32(h.data + 4);
+        cluster_bits = be32(h.data + 20);
+        info.bytes = be64(h.data + 24);
+        if ((version != 2 && version != 3) || cluster_bits < 9 || cluster_bits > 21 ||
+            info.bytes > (uint64_t) INT64_MAX)
+                return -EBADMSG;
+        info.is_encrypted = be32(h.data + 32) != 0;
+        if (version == 3) {
+                uint64_t incompatible;
+
+                if (n < 104)
+                        return -EBADMSG;
+                incompatible = be64(h.data + 72);
+                header_len = be32(h.data + 100);
+                if (incompatible & ~(uint64_t) QCOW2_INCOMPAT_KNOWN || header_len < 104 ||
+                    header_len > 1u << cluster_bits)
+                        return -EBADMSG;
+                info.has_data_file = incompatible & QCOW2_INCOMPAT_DATA_FILE;
+        }
+        extensions_end = be64(h.data + 8) ? be64(h.data + 8) : 1ull << cluster_bits;
+        if (extensions_end > 1ull << cluster_bits)
+                return -EBADMSG; /* QEMU refuses a name outside of the first cluster */
+        r = read_extensions(&h, header_len, extensions_end, &info);
+        if (r == 0)
+                r = check_tables(h.data, cluster_bits, &info);
+        if (r == 0)
+                r = read_backing(&h, &info);
+        if (r < 0)
+                return r;
+        *ret = info;
+        return 0;
+}
+
+/* Reads the entry at *offset and moves *offset to the next one. */
+static int read_snapshot(ImageReadFn read, void *userdata, uint64_t *offset, ImageSnapshot *ret)
+{
+        uint8_t head[QCOW2_SNAP_HEAD], extra[8];
+        uint32_t n_id, n_name, n_extra, cut;
+        ssize_t n = read(userdata, head, sizeof(head), *offset);
+
+        if (n != (ssize_t) sizeof(head))
+                return n < 0 ? (int) n : -EBADMSG;
+        n_id = be16(head + 12);
+        n_name = be16(head + 14);
+        n_extra = be32(head + 36);
+        if (n_extra > QCOW2_SNAP_EXTRA_MAX || n_name == 0)
+                return -EBADMSG;
+        *ret = (ImageSnapshot) { .ctime = be32(head + 16), .vm_state_bytes = be32(head + 32) };
+        if (n_extra >= sizeof(extra)) { /* version 3: 64-bit size of the VM state */
+                n = read(userdata, extra, sizeof(extra), *offset + QCOW2_SNAP_HEAD);
+                if (n != (ssize_t) sizeof(extra))
+                        return n < 0 ? (int) n : -EBADMSG;
+                ret->vm_state_bytes = be64(extra);
+        }
+        if (n_id < sizeof(ret->id)) {
+                n = read(userdata, ret->id, n_id, *offset + QCOW2_SNAP_HEAD + n_extra);
+                if (n != (ssize_t) n_id)
+                        return n < 0 ? (int) n : -EBADMSG;
+        }
+        cut = n_name < sizeof(ret->name) ? n_name : (uint32_t) sizeof(ret->name) - 1;
+        n = read(userdata, ret->name, cut, *offset + QCOW2_SNAP_HEAD + n_extra + n_id);
+        if (n != (ssize_t) cut)
+                return n < 0 ? (int) n : -EBADMSG;
+        ret->name[cut] = '\0';
+        *offset += ((uint64_t) QCOW2_SNAP_HEAD + n_extra + n_id + n_name + 7) / 8 * 8;
+        return 0;
+}
+
+int image_qcow2_snapshots(ImageReadFn read, void *userdata, ImageSnapshotFn fn, void *fn_userdata)
+{
+        ImageInfo info;
+        uint64_t offset, limit;
+        int r = image_qcow2_read(read, userdata, &info);
+
+        if (r < 0)
+                return r;
+        offset = info.snapshots_offset;
+        limit = offset + QCOW2_SNAP_TABLE_MAX;
+        for (uint32_t i = 0; i < info.n_snapshots; i++) {
+                ImageSnapshot s;
+
+                if (offset > limit || offset > (uint64_t) INT64_MAX - QCOW2_SNAP_TABLE_MAX)
+                        return -EBADMSG;
+                r = read_snapshot(read, userdata, &offset, &s);
+                if (r < 0)
+                        return r;
+                r = fn(fn_userdata, &s);
+                if (r != 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* The offset just after the last byte of a range that is not zero; 0: there is none. */
+static int find_last_set(ImageReadFn read, void *userdata, uint64_t begin, uint64_t n, uint64_t *ret)
+{
+        uint8_t part[QCOW2_HEAD];
+
+        while (n > 0) {
+                size_t k = n < sizeof(part) ? (size_t) n : sizeof(part);
+                int r = read_all(read, userdata, part, k, begin + n - k);
+
+                if (r < 0)
+                        return r;
+                for (; k > 0 && part[k - 1] == 0; k--)
+                        n--;
+                if (k > 0)
+                        break;
+        }
+        *ret = n;
+        return 0;
+}
+
+int image_qcow2_end(ImageReadFn read, void *userdata, uint64_t *ret)
+{
+        uint8_t header[104];
+        uint64_t cluster, table, n_entries, used = 0;
+        uint32_t order;
+        ImageInfo info;
+        int r = read_all(read, userdata, header, sizeof(header), 0);
+
+        if (r < 0)
+                return r;
+        order = be32(header + 4) == 3 ? be32(header + 96) : 4; /* a reference count has 2^order bits */
+        if (be32(header) != QCOW2_MAGIC || be32(header + 20) < 9 || be32(header + 20) > 21 || order > 6 ||
+            check_tables(header, be32(header + 20), &info) < 0)
+                return -EBADMSG;
+        cluster = 1ull << be32(header + 20);
+        table = be64(header + 48);
+        n_entries = be32(header + 56) * cluster / 8;
+        /* Each block is counted in itself or in a neighbour, so only a few at the end can be empty. */
+        for (unsigned i = 0; used == 0; i++) {
+                uint8_t entry[8];
+
+                r = find_last_set(read, userdata, table, n_entries * 8, &used);
+                if (r < 0 || used == 0 || i == QCOW2_EMPTY_BLOCKS_MAX)
+                        return r ?: -EBADMSG;
+                n_entries = (used - 1) / 8;
+                r = read_all(read, userdata, entry, sizeof(entry), table + n_entries * 8);
+                if (r == 0)
+                        r = table_end(be64(entry), cluster, cluster)
+                                    ? find_last_set(read, userdata, be64(entry), cluster, &used)
+                                    : -EBADMSG;
+                if (r < 0)
+                        return r;
+        }
+        used = (((n_entries * cluster + used) * 8 - 1) >> order) + 1;
+        if (used > INT64_MAX / cluster)
+                return -EBADMSG;
+        *ret = used * cluster;
+        return 0;
+}
+
+/* Adds the number of counts in a block that are not 0. */
+static int count_block(ImageReadFn read, void *userdata, uint64_t offset, uint64_t n_counts, uint64_t *sum)
+{
+        uint16_t counts[IMAGE_COUNTS_READ / 2];
+
+        for (uint64_t at = 0; at < n_counts; at += IMAGE_COUNTS_READ / 2) {
+                size_t n = (size_t) MIN(n_counts - at, IMAGE_COUNTS_READ / 2);
+                int r = read_all(read, userdata, counts, n * 2, offset + at * 2);
+
+                if (r < 0)
+                        return r;
+                for (size_t i = 0; i < n; i++)
+                        *sum += counts[i] != 0;
+        }
+        return 0;
+}
+
+int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t *ret)
+{
+        uint64_t n_clusters, n_blocks, per_block, sum = 0;
+        uint8_t h[104], entry[8];
+        uint32_t bits;
+        int r = read_all(read, userdata, h, sizeof(h), 0);
+
+        if (r < 0)
+                return r;
+        bits = be32(h + 20);
+        if (be32(h) != QCOW2_MAGIC || bits < 9 || bits > 21 || check_tables(h, bits, &(ImageInfo) { 0 }) < 0)
+                return -EBADMSG;
+        if (be32(h + 4) > 2 && be32(h + 96) != 4)
+                return -EOPNOTSUPP;
+        n_clusters = length >> bits;
+        n_blocks = ((uint64_t) be32(h + 56) << bits) / 8;
+        per_block = (UINT64_C(1) << bits) / 2;
+        for (uint64_t i = 0; r == 0 && i < n_blocks && i * per_block < n_clusters; i++) {
+                r = read_all(read, userdata, entry, sizeof(entry), be64(h + 48) + i * 8);
+                if (r == 0 && be64(entry) != 0)
+                        r = table_end(be64(entry), 2 * per_block, 2 * per_block)
+                                    ? count_block(read, userdata, be64(entry),
+                                                  MIN(per_block, n_clusters - i * per_block), &sum)
+                                    : -EBADMSG;
+        }
+        if (r == 0)
+                *ret = sum << bits;
+        return r;
+}
