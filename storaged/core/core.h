@@ -56,7 +56,7 @@ typedef struct CoreEvents {
         /* Whether the user may change the bwlimit of that storage, or (NULL) of datacenter.cfg. */
         bool (*may_change_limit)(Core *c, const char *user, const char *storage);
         /* Takes over a change of a volume, asks whether a guest needs the volume, and lets it proceed or ends it. */
-        void (*guard_volume)(VolumeJob *j);
+        void (*check_in_use)(VolumeJob *j);
         /* A definition is about to change, which the first may refuse; the second follows in any case. May be NULL. */
         int (*defining)(Job *j, Defining *d, struct storaged_error *err);
         void (*defined)(Job *j, Defining *d, bool is_written);

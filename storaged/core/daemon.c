@@ -43,7 +43,7 @@
 #include "core/guest/arrival.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 #include "core/guest/definitions.h"
 #include "core/guest/follow.h"
 #include "core/guest/pauses.h"
@@ -518,7 +518,7 @@ static bool may_change_limit(Core *c, const char *user, const char *storage)
 
 static const CoreEvents events = {
         .may_change_limit = may_change_limit,
-        .guard_volume = guard_volume,
+        .check_in_use = check_in_use,
         .job_waited = on_job_waited,
         .config_changed = on_config_changed,
         .cluster_answers = on_cluster_answers,

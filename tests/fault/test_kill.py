@@ -32,7 +32,7 @@ def named_steps():
     elsewhere += ("dir.chain.", "manage.", "backup.")  # test_chain_live, test_manage, test_restore
     elsewhere += ("ha.manager.",)  # test_failover
     elsewhere += ("migration.",)  # test_guest_migrate_kill
-    elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_guard
+    elsewhere += ("thin.", "loan.", "snap.", "resume.")  # lab_thin, lab_thin_room, lab_snapshot_kills, test_in_use
     elsewhere += ("dir.replace.", "dir.activate.before-mount")  # lab_cifs
     return sorted(s for s in found if not s.startswith(elsewhere))
 

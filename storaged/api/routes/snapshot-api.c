@@ -31,7 +31,7 @@ static char *make_volid(Request *r)
         return volname && str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) >= 0 ? volid : NULL;
 }
 
-/* In doubt, the volume's own operation asks the guard. */
+/* In doubt, the volume's own operation asks the in-use check. */
 static void on_known_if_live(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = userdata;

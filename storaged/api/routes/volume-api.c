@@ -17,7 +17,7 @@
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
-/* For core/guest/guard-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
+/* For core/guest/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
  */
 static const char *get_size_rule(Request *r, enum volume_op op)
 {

@@ -5,7 +5,7 @@
 
 #include "cluster/membership.h"
 #include "core/drain/parts.h"
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 #include "core/volume/volume.h"
 
 bool drain_is_unreachable(const Core *c, const char *node, int code)
@@ -142,7 +142,7 @@ int drain_delete_old(Job *j, const Drain *d, const DrainVolume *v, struct storag
         if (str_eq(v->node, job_get_core(j)->node))
                 return job_move_delete_old(j, v->volid, err);
         /* Unlike job_move_delete_old(), a plain DELETE only warns of a stopped guest. */
-        if (job_guard(j, v->volid, v->node, GUARD_DISCARD, err) < 0)
+        if (job_check_in_use(j, v->volid, v->node, IN_USE_DISCARD, err) < 0)
                 return err->code;
         return call_node(j, &call, NULL, err);
 }

@@ -2,7 +2,7 @@
 #include "core/guest/guest.h"
 
 #include "core/guest/definitions.h"
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 #include "core/guest/overlays.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
@@ -187,10 +187,10 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
 {
         AUTO_JSON *use = NULL;
         const Guest *first = NULL;
-        int r = guard_check(v, volid, GUARD_MOVE, err);
+        int r = in_use_check(v, volid, IN_USE_MOVE, err);
 
         INVENTORY_EACH (g, v) {
-                if (r < 0 || g->owner == GUEST_NONE || guard_judge(g, volid, GUARD_MOVE, NULL, NULL) == GUARD_PASS)
+                if (r < 0 || g->owner == GUEST_NONE || in_use_judge(g, volid, IN_USE_MOVE, NULL, NULL) == IN_USE_PASS)
                         continue;
                 if (first) {
                         r = add_follower(first, g, volid, use, err);
@@ -207,7 +207,7 @@ int guest_find_use(const Inventory *v, const char *volid, json_object **ret, str
 
 static int list_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
 {
-        InventoryQuery q = guard_get_query(volid, GUARD_MOVE);
+        InventoryQuery q = in_use_get_query(volid, IN_USE_MOVE);
 
         q.storage = storage;
         return job_inventory(j, &q, ret, err);

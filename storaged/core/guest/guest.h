@@ -14,7 +14,7 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
  * "formats" that it accepts besides the present one, "needs_file"?, "no_chains"?, "is_in_snapshot"?, and
  * "followers"?: the uses of other guests of its node that share a snippet or an ISO image; or
  * {"owner": "none", "running": 0}. "running" is 1 only if the guest has the volume attached. Unused disks and those of
- * snapshots have no "disk". -EBUSY: several guests use it, or the guard refuses to move it.
+ * snapshots have no "disk". -EBUSY: several guests use it, or the in-use check refuses to move it.
  */
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
 /* The guests and overlays that a plan needs: for all volumes of a storage, or for one volume. The other one is NULL. */

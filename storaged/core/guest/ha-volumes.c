@@ -89,12 +89,12 @@ static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
         return false;
 }
 
-int ha_volumes_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
+int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
 {
         VEC_EACH (ha, &v->ha_volumes) {
-                if (intent < GUARD_FREE || !volid_is_same(ha->volid, volid))
+                if (intent < IN_USE_FREE || !volid_is_same(ha->volid, volid))
                         continue;
-                if (intent == GUARD_FREE || intent == GUARD_DISCARD)
+                if (intent == IN_USE_FREE || intent == IN_USE_DISCARD)
                         return error_set(err, -EBUSY,
                                          "volume '%s' belongs to HA resource %s: detach it, or run `ha-manager remove "
                                          "%s` first",

@@ -3,7 +3,7 @@
 #include "core/move/parts.h"
 
 #include "core/config/config.h"
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 #include "core/move/outcome.h"
 #include "core/ha/store/survivor.h"
 #include "core/nodes/nodes.h"
@@ -181,7 +181,7 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
         if (r >= 0)
-                r = job_guard(j, volid, NULL, GUARD_DISCARD, err);
+                r = job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err);
         if (r >= 0 && stat.is_protected) /* its copy is protected now */
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, volid,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(false)), NULL,

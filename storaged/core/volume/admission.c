@@ -92,7 +92,7 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
                 return r;
         r = job_read_records(j, v->volid, &v->records, err);
         describe_access(v);
-        /* An activation decides after the guests' guard, whose refusals name the guest. */
+        /* An activation decides after the in-use check, whose refusals name the guest. */
         return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
 }
 

@@ -91,10 +91,10 @@ struct VolumeJob {
         int stream_fd;                 /* the worker's end of a stream from or to another node; or -EBADF */
         char *body;                    /* the worker's answer, kept during the last step */
         struct storaged_error failure; /* likewise */
-        bool is_guard_final;           /* false: the guard is asked for the first time, before the lock is taken */
-        void *guard;                   /* what the guard has found; or NULL */
-        void (*guard_free)(void *guard);
-        reply_fn before_end; /* or NULL; gets `guard` and the result, and calls volume_job_end() again */
+        bool is_check_final; /* false: the in-use check is asked for the first time, before the lock is taken */
+        void *checked;       /* what the in-use check has found; or NULL */
+        void (*checked_free)(void *checked);
+        reply_fn before_end; /* or NULL; gets `checked` and the result, and calls volume_job_end() again */
 };
 
 /* Releases the lock, ends the task, answers unless that has happened, and frees the job. */
@@ -102,7 +102,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
 typedef int volume_step_fn(Job *j, void *request, json_object **ret, struct storaged_error *err);
 /* Runs one step as a job. Then it calls `next`; after a failure, or without `next`, it ends the request. */
 void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *j));
-/* The guard (CoreEvents) has no objection. */
+/* The in-use check (CoreEvents) has no objection. */
 void volume_job_proceed(VolumeJob *j);
 /* Only frees it. */
 void volume_job_free(VolumeJob *j);
@@ -122,7 +122,7 @@ void volume_copy_begin(VolumeJob *request);
 
 /* Takes the lock, reads the records, and decides. */
 volume_step_fn volume_job_admit;
-/* With OP_WRITES: after the guests' guard, and after the worker. */
+/* With OP_WRITES: after the in-use check, and after the worker. */
 volume_step_fn volume_change_begin, volume_change_end;
 /* With OP_READS: before and after the worker. -ESTALE at the end: what it has read may be wrong. */
 volume_step_fn volume_read_begin, volume_read_end;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → the guests'
- * guard → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
+ * Operations on volumes. The steps: check the storage, the volume's name and the plugin → task → lock → the in-use
+ * check → worker → answer. The table in volume-op.c says which of them an operation takes. The steps that wait for
  * locks and records are jobs. Callbacks connect them, so that a list or a path needs no job.
  */
 #include "core/volume/volume-job.h"
@@ -37,8 +37,8 @@ void volume_job_free(VolumeJob *j)
         volume_merge_end(j);
         (void) hold_free(j->hold);
         free(j->records);
-        if (j->guard)
-                j->guard_free(j->guard);
+        if (j->checked)
+                j->checked_free(j->checked);
         if (j->op == &volume_ops[VOLUME_UPLOAD] && j->args && json_get_string(j->args, "path"))
                 (void) unlink(json_get_string(j->args, "path")); /* the spooled file, whatever the result */
         json_object_put(j->args);
@@ -83,7 +83,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
         reply_fn before_end = TAKE(j->before_end);
 
         if (before_end) {
-                before_end(j->guard, &reply, err);
+                before_end(j->checked, &reply, err);
                 return;
         }
         if (volume_op_has(j->op, OP_USAGE))
@@ -287,32 +287,32 @@ void volume_job_step(VolumeJob *j, volume_step_fn *run, void (*next)(VolumeJob *
         job_begin(j->core, &(JobSpec) { j->op->name, "", .run = run, .data = j }, on_step_done, j);
 }
 
-static void job_ask_guard(VolumeJob *j)
+static void job_check_guests(VolumeJob *j)
 {
         const CoreEvents *events = j->core->events;
 
-        if (events && events->guard_volume)
-                events->guard_volume(j);
+        if (events && events->check_in_use)
+                events->check_in_use(j);
         else
                 volume_job_proceed(j);
 }
 
 static void job_admit(VolumeJob *j)
 {
-        j->is_guard_final = true;
+        j->is_check_final = true;
         if (j->op == &volume_ops[VOLUME_COPY])
                 volume_copy_begin(j);
         else if (volume_op_has(j->op, OP_READS))
                 volume_job_step(j, volume_read_begin, job_work);
         else if (volume_op_has(j->op, OP_LOCKED | OP_LEASED | OP_WRITES))
-                volume_job_step(j, volume_job_admit, job_ask_guard);
+                volume_job_step(j, volume_job_admit, job_check_guests);
         else
-                job_ask_guard(j);
+                job_check_guests(j);
 }
 
 void volume_job_proceed(VolumeJob *j)
 {
-        if (!j->is_guard_final)
+        if (!j->is_check_final)
                 job_admit(j);
         else if (volume_op_has(j->op, OP_LEASED))
                 volume_job_step(j, activation_run, NULL);
@@ -324,11 +324,11 @@ void volume_job_proceed(VolumeJob *j)
                 job_work(j);
 }
 
-/* The guard has a first look before the lock is taken. */
+/* The in-use check has a first look before the lock is taken. */
 static void job_prepare(VolumeJob *j)
 {
         if (volume_op_has(j->op, OP_WRITES | OP_READS))
-                job_ask_guard(j);
+                job_check_guests(j);
         else
                 job_admit(j);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a configuration says that its guest needs, and the guard's verdict on it. */
+/* What a configuration says that its guest needs, and the in-use check's verdict on it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <storaged/types.h>
 
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 #include "wire/config/guestconf.h"
 
 #define VOLID "st:100/vm-100-disk-0.raw"
@@ -132,10 +132,10 @@ static void verdicts(void **state)
         (void) state;
         for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
                 AUTO(guest_deinit) Guest g = make_guest(cases[i].conf, cases[i].state);
-                char found[GUARD_DISCARD + 2] = "";
+                char found[IN_USE_DISCARD + 2] = "";
 
-                for (enum guard_intent intent = 0; intent <= GUARD_DISCARD; intent++)
-                        found[intent] = ".wsX"[guard_judge(&g, VOLID, intent, NULL, NULL)];
+                for (enum in_use_intent intent = 0; intent <= IN_USE_DISCARD; intent++)
+                        found[intent] = ".wsX"[in_use_judge(&g, VOLID, intent, NULL, NULL)];
                 if (!str_eq(found, cases[i].expected))
                         fail_msg("case %zu (%s): %s instead of %s", i, cases[i].conf, found, cases[i].expected);
         }
@@ -146,9 +146,9 @@ static void a_template_moves_before_its_clones_and_outlasts_them(void **state)
         AUTO(guest_deinit) Guest g = make_guest("scsi0: st:base-9-disk-0/vm-100-disk-0", STOPPED);
 
         (void) state;
-        assert_int_equal(guard_judge(&g, "st:base-9-disk-0", GUARD_MOVE, NULL, NULL), GUARD_PASS);
-        assert_int_equal(guard_judge(&g, "st:base-9-disk-0", GUARD_DISCARD, NULL, NULL), GUARD_REFUSE);
-        assert_int_equal(guard_judge(&g, "st:vm-100-disk-0", GUARD_RENAME, NULL, NULL), GUARD_SWITCH);
+        assert_int_equal(in_use_judge(&g, "st:base-9-disk-0", IN_USE_MOVE, NULL, NULL), IN_USE_PASS);
+        assert_int_equal(in_use_judge(&g, "st:base-9-disk-0", IN_USE_DISCARD, NULL, NULL), IN_USE_REFUSE);
+        assert_int_equal(in_use_judge(&g, "st:vm-100-disk-0", IN_USE_RENAME, NULL, NULL), IN_USE_SWITCH);
 }
 
 static void the_answer_of_an_older_node_is_understood(void **state)
@@ -162,10 +162,10 @@ static void the_answer_of_an_older_node_is_understood(void **state)
 
         (void) state;
         assert_int_equal(guest_from_json(o, &g), 0);
-        assert_int_equal(guard_judge(&g, "st:a", GUARD_FREE, NULL, NULL), GUARD_REFUSE);
-        assert_int_equal(guard_judge(&g, "st:b", GUARD_FREE, NULL, NULL), GUARD_REFUSE);
-        assert_int_equal(guard_judge(&g, "st:c", GUARD_FREE, NULL, NULL), GUARD_REFUSE);
-        assert_int_equal(guard_judge(&g, "st:d", GUARD_FREE, NULL, NULL), GUARD_WARN);
+        assert_int_equal(in_use_judge(&g, "st:a", IN_USE_FREE, NULL, NULL), IN_USE_REFUSE);
+        assert_int_equal(in_use_judge(&g, "st:b", IN_USE_FREE, NULL, NULL), IN_USE_REFUSE);
+        assert_int_equal(in_use_judge(&g, "st:c", IN_USE_FREE, NULL, NULL), IN_USE_REFUSE);
+        assert_int_equal(in_use_judge(&g, "st:d", IN_USE_FREE, NULL, NULL), IN_USE_WARN);
 }
 
 static void an_old_node_keeps_what_it_cannot_switch(void **state)
@@ -179,9 +179,9 @@ static void an_old_node_keeps_what_it_cannot_switch(void **state)
 
         (void) state;
         assert_int_equal(inventory_add_untold_needs(&told, &conf), 0);
-        assert_int_equal(guard_judge(&told, VOLID, GUARD_MOVE, NULL, &err), GUARD_SWITCH);
-        assert_int_equal(guard_judge(&told, "st:100/vm-100-disk-9.raw", GUARD_MOVE, NULL, &err), GUARD_REFUSE);
-        assert_int_equal(guard_judge(&told, "st:snippets/hook.pl", GUARD_MOVE, NULL, &err), GUARD_REFUSE);
+        assert_int_equal(in_use_judge(&told, VOLID, IN_USE_MOVE, NULL, &err), IN_USE_SWITCH);
+        assert_int_equal(in_use_judge(&told, "st:100/vm-100-disk-9.raw", IN_USE_MOVE, NULL, &err), IN_USE_REFUSE);
+        assert_int_equal(in_use_judge(&told, "st:snippets/hook.pl", IN_USE_MOVE, NULL, &err), IN_USE_REFUSE);
         assert_non_null(strstr(err.text, "upgrade it"));
         assert_string_equal(told.state_storage, "st");
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The guard before the operations of core/volume, under their lock. For a rename, the configurations of the stopped
- * guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
+ * The in-use check before the operations of core/volume, under their lock. For a rename, the configurations of the
+ * stopped guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
  * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
  */
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 
 #include "access/access.h"
 #include "base/clock.h"
@@ -21,7 +21,7 @@
 
 #define TURN_WAIT_USEC (120 * USEC_PER_SEC)
 
-typedef struct Guarded {
+typedef struct Checked {
         VolumeJob *request;
         char *volid;
         InventoryQuery query;
@@ -30,11 +30,11 @@ typedef struct Guarded {
         VEC(int) locks;
         json_object *result; /* of the operation; after a rename, the volume's new id */
         bool is_harmless;    /* only the size in the configurations matters */
-} Guarded;
+} Checked;
 
-static void guarded_free(void *data)
+static void checked_free(void *data)
 {
-        Guarded *g = data;
+        Checked *g = data;
 
         inventory_deinit(&g->guests);
         for (size_t i = 0; i < g->locks.n; i++)
@@ -65,7 +65,7 @@ static void report(const VolumeJob *request, const char *line)
 
 /* --- changes */
 
-static int prepare_follower(Job *j, Guarded *g, const Guest *guest, const Need *n, struct storaged_error *err)
+static int prepare_follower(Job *j, Checked *g, const Guest *guest, const Need *n, struct storaged_error *err)
 {
         int fd = -EBADF, r;
 
@@ -98,7 +98,7 @@ static const char *get_size_rule(const VolumeJob *request)
         return json_get_string(request->args, "follow-size");
 }
 
-static void warn_of_stale_size(const Guarded *g, const struct storaged_error *why)
+static void warn_of_stale_size(const Checked *g, const struct storaged_error *why)
 {
         AUTO(freep) char *line = NULL;
 
@@ -107,7 +107,7 @@ static void warn_of_stale_size(const Guarded *g, const struct storaged_error *wh
 }
 
 /* Scripts resize from any node, and with the storage's privileges alone. They only get a warning. */
-static int judge_stale_size(const Guarded *g, const struct storaged_error *why, struct storaged_error *err)
+static int judge_stale_size(const Checked *g, const struct storaged_error *why, struct storaged_error *err)
 {
         if (why->code == -ECANCELED || str_eq(get_size_rule(g->request), "must")) {
                 *err = *why;
@@ -117,7 +117,7 @@ static int judge_stale_size(const Guarded *g, const struct storaged_error *why, 
         return 0;
 }
 
-static int prepare_size_followers(Job *j, Guarded *g, struct storaged_error *err)
+static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
@@ -151,17 +151,17 @@ static bool changes_chain(const VolumeJob *request)
                                            is_op(request, VOLUME_ROLLBACK) || is_op(request, VOLUME_CHECK_ROLLBACK));
 }
 
-static int check_device_paths(const Guarded *g, const StorageConfig *s, struct storaged_error *err)
+static int check_device_paths(const Checked *g, const StorageConfig *s, struct storaged_error *err)
 {
         AUTO(freep) char *dir = NULL, *path = NULL;
 
         if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 ||
             str_printf(&path, "%s/%s", dir, volid_get_file_name(g->volid)) < 0)
                 return error_oom(err);
-        return guard_check_paths(&g->guests, g->volid, path, err);
+        return in_use_check_paths(&g->guests, g->volid, path, err);
 }
 
-static int check_chain(Job *j, Guarded *g, struct storaged_error *err)
+static int check_chain(Job *j, Checked *g, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
         const char *name = volid_get_file_name(g->volid), *snap = json_get_string(g->request->args, "snapshot") ?: "";
@@ -170,7 +170,7 @@ static int check_chain(Job *j, Guarded *g, struct storaged_error *err)
         int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
 
         if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
-                return r ?: guard_check_chain(&g->guests, g->volid, NULL, err);
+                return r ?: in_use_check_chain(&g->guests, g->volid, NULL, err);
         if (is_device)
                 r = str_printf(&deleted, "%s:snap_%.*s_%s.qcow2", s->id, (int) (strrchr(name, '.') - name), name, snap);
         else
@@ -178,28 +178,28 @@ static int check_chain(Job *j, Guarded *g, struct storaged_error *err)
         if (r < 0)
                 return error_oom(err);
         return job_find_overlays_beside(j, g->volid, &g->guests, err)
-                       ?: guard_check_chain(&g->guests, g->volid, deleted, err);
+                       ?: in_use_check_chain(&g->guests, g->volid, deleted, err);
 }
 
-static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct storaged_error *err)
+static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory again = { 0 };
         bool follows = json_get_bool(g->request->args, "update-guest", true);
-        int r = job_guard_under_lock(j, &g->query, intent, &g->guests, err);
+        int r = job_check_in_use_locked(j, &g->query, intent, &g->guests, err);
 
         if (r >= 0 && changes_chain(g->request))
                 r = check_chain(j, g, err);
         INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = NULL;
-                enum guard_verdict verdict = r < 0 ? GUARD_PASS : guard_judge(guest, g->volid, intent, &n, err);
+                enum in_use_verdict verdict = r < 0 ? IN_USE_PASS : in_use_judge(guest, g->volid, intent, &n, err);
                 AUTO(freep) char *line = NULL;
 
-                if (verdict == GUARD_SWITCH && follows)
+                if (verdict == IN_USE_SWITCH && follows)
                         r = prepare_follower(j, g, guest, n, err);
-                if (verdict != GUARD_PASS && json_get_bool(g->request->args, "if-unused", false))
+                if (verdict != IN_USE_PASS && json_get_bool(g->request->args, "if-unused", false))
                         return error_set(err, -EBUSY, "volume '%s' is %s of guest %s: remove it from the guest first",
                                          g->volid, n->slot, guest->id);
-                if (verdict == GUARD_WARN &&
+                if (verdict == IN_USE_WARN &&
                     str_printf(
                             &line,
                             "WARN: guest %s on node %s still has volume '%s' as %s: remove that from its configuration",
@@ -209,29 +209,29 @@ static int check_change(Job *j, Guarded *g, enum guard_intent intent, struct sto
         if (r >= 0 && get_size_rule(g->request))
                 r = prepare_size_followers(j, g, err);
         /* The task that had the lock may have started the guest. */
-        return r < 0 || g->locks.n == 0 ? r : job_guard_under_lock(j, &g->query, intent, &again, err);
+        return r < 0 || g->locks.n == 0 ? r : job_check_in_use_locked(j, &g->query, intent, &again, err);
 }
 
-static enum guard_intent intent_of(const VolumeJob *request)
+static enum in_use_intent intent_of(const VolumeJob *request)
 {
         if (is_op(request, VOLUME_FREE))
-                return GUARD_FREE;
+                return IN_USE_FREE;
         if (volume_op_has(request->op, OP_ENDS_VOLUME))
-                return GUARD_RENAME;
+                return IN_USE_RENAME;
         if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
             is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM))
-                return GUARD_CHANGE;
-        return GUARD_REWRITE;
+                return IN_USE_CHANGE;
+        return IN_USE_REWRITE;
 }
 
 /* An upload replaces a file of its name, which may be in a guest's drive. It takes no lock. */
-static int check_upload(Job *j, const Guarded *g, struct storaged_error *err)
+static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = strchr(g->volid, ':') + 1 };
 
         return job_volume(j, &call, NULL, &ignored) < 0 ? job_check_stop(j, err)
-                                                        : job_guard(j, g->volid, NULL, GUARD_REWRITE, err);
+                                                        : job_check_in_use(j, g->volid, NULL, IN_USE_REWRITE, err);
 }
 
 /* One at a time for each storage, as under its lock, or a script that frees hundreds would start a process for each. */
@@ -239,7 +239,7 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
 {
         AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
         AUTO(freep) char *name = NULL;
-        Guarded *g = data;
+        Checked *g = data;
         int r = str_printf(&name, "guests-%s", g->request->storage) < 0
                         ? error_set(err, -ENOMEM, "out of memory")
                         : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
@@ -257,7 +257,7 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
 static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        Guarded *g = data;
+        Checked *g = data;
         const VolumeCall list = { VOLUME_LIST_SNAPSHOTS, g->request->storage, g->request->volname };
         const InventoryQuery q = { INVENTORY_VISIBLE, .volid = g->volid, .trusts_configs = true };
         AUTO_JSON *snapshots = NULL;
@@ -268,7 +268,7 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
         INVENTORY_EACH (guest, &g->guests)
                 GUEST_EACH_NEED (n, guest)
                         if (n->is_drive && !n->is_readonly && need_is_on_snapshot_of(n, g->volid) &&
-                            guard_judge(guest, g->volid, GUARD_CHANGE, NULL, err) == GUARD_REFUSE)
+                            in_use_judge(guest, g->volid, IN_USE_CHANGE, NULL, err) == IN_USE_REFUSE)
                                 return -EBUSY;
         return job_check_stop(j, err);
 }
@@ -276,7 +276,7 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
 /* --- leases */
 
 /* A guest that was started without storaged has no lease. Its <vmid>.conf says which node to ask. */
-static int check_activation(Job *j, const Guarded *g, struct storaged_error *err)
+static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 }, there = { 0 };
         const VolumeRecords *records = g->request->records;
@@ -294,7 +294,7 @@ static int check_activation(Job *j, const Guarded *g, struct storaged_error *err
                 if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(q.node, c->node))
                         r = job_inventory(j, &q, &there, err);
         }
-        return r < 0 ? r : guard_check(&there, g->volid, GUARD_RELEASE, err);
+        return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err);
 }
 
 /* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */
@@ -303,7 +303,7 @@ static bool is_idle(const Guest *guest)
         return str_eq(guest->state, "postmigrate") || str_eq(guest->state, "inmigrate");
 }
 
-static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
+static int check_handover(Job *j, const Checked *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
         const VolumeRecords *records = g->request->records;
@@ -322,14 +322,15 @@ static int check_handover(Job *j, const Guarded *g, struct storaged_error *err)
                 return 0;
         r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
         INVENTORY_EACH (guest, &v)
-                if (r >= 0 && !is_idle(guest) && guard_judge(guest, g->volid, GUARD_RELEASE, NULL, err) == GUARD_REFUSE)
+                if (r >= 0 && !is_idle(guest) &&
+                    in_use_judge(guest, g->volid, IN_USE_RELEASE, NULL, err) == IN_USE_REFUSE)
                         r = -EBUSY;
         return r;
 }
 
 static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        Guarded *g = data;
+        Checked *g = data;
 
         (void) ret;
         if (is_upload(g->request))
@@ -339,7 +340,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         if (is_op(g->request, VOLUME_HANDOVER))
                 return check_handover(j, g, err);
         if (is_op(g->request, VOLUME_DEACTIVATE))
-                return job_guard(j, g->volid, NULL, GUARD_RELEASE, err);
+                return job_check_in_use(j, g->volid, NULL, IN_USE_RELEASE, err);
         if (g->is_harmless)
                 return prepare_size_followers(j, g, err);
         return check_change(j, g, intent_of(g->request), err);
@@ -350,7 +351,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
 static int follow_size_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const Guarded *g = data;
+        const Checked *g = data;
         const VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = g->request->volname };
         AUTO_JSON *stat = NULL;
         int r;
@@ -373,7 +374,7 @@ static int follow_size_run(Job *j, void *data, json_object **ret, struct storage
 static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const Guarded *g = data;
+        const Checked *g = data;
         GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->result), .with_snapshots = true };
         VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
         AUTO_JSON *path = NULL;
@@ -407,7 +408,7 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
 
 static void on_followed(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        Guarded *g = userdata;
+        Checked *g = userdata;
 
         (void) reply;
         volume_job_end(g->request, g->result, err);
@@ -415,7 +416,7 @@ static void on_followed(void *userdata, const Reply *reply, const struct storage
 
 static void on_changed(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        Guarded *g = userdata;
+        Checked *g = userdata;
         bool is_rename = !get_size_rule(g->request);
 
         g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for it */
@@ -433,7 +434,7 @@ static void on_changed(void *userdata, const Reply *reply, const struct storaged
 
 static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        Guarded *g = userdata;
+        Checked *g = userdata;
 
         (void) reply;
         if (err) {
@@ -456,7 +457,7 @@ static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
                 return false;
         if (name.content == STORAGED_CONTENT_BACKUP) /* no guest runs on one, and they are pruned by the thousand */
                 return true;
-        return intent_of(request) == GUARD_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&
+        return intent_of(request) == IN_USE_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&
                str_eq(name.format, "raw");
 }
 
@@ -465,7 +466,7 @@ static bool is_concerned(const VolumeJob *request)
         const StorageConfig *s = config_find(request->core->config, request->storage);
         json_object *args = request->args;
 
-        /* A move has asked the guard for its source, and its target is its own. */
+        /* A move has asked the in-use check for its source, and its target is its own. */
         if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
                 return false;
         if (volume_op_has(request->op, OP_READS))
@@ -480,12 +481,12 @@ static bool is_concerned(const VolumeJob *request)
         if (is_op(request, VOLUME_DEACTIVATE))
                 return !json_get(args, "snapshot") && !json_get(args, "only_lease");
         return volume_op_has(request->op, OP_WRITES) &&
-               (!is_harmless(request, s) || (get_size_rule(request) && request->is_guard_final));
+               (!is_harmless(request, s) || (get_size_rule(request) && request->is_check_final));
 }
 
-static Guarded *guarded_new(VolumeJob *request)
+static Checked *checked_new(VolumeJob *request)
 {
-        Guarded *g = calloc(1, sizeof(*g));
+        Checked *g = calloc(1, sizeof(*g));
         int r;
 
         if (!g)
@@ -502,27 +503,27 @@ static Guarded *guarded_new(VolumeJob *request)
         g->request = request;
         g->is_harmless =
                 get_size_rule(request) && is_harmless(request, config_find(request->core->config, request->storage));
-        g->query = guard_get_query(g->volid, intent_of(request));
+        g->query = in_use_get_query(g->volid, intent_of(request));
         g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
         g->query.part = INVENTORY_BEFORE_LOCK;
         return g;
 }
 
-void guard_volume(VolumeJob *request)
+void check_in_use(VolumeJob *request)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = "guard", .run = request->is_guard_final ? check_run : preview_run };
-        Guarded *g;
+        JobSpec spec = { .name = "check", .run = request->is_check_final ? check_run : preview_run };
+        Checked *g;
 
         if (!is_concerned(request)) {
                 volume_job_proceed(request);
                 return;
         }
-        if (!request->guard) {
-                request->guard = guarded_new(request);
-                request->guard_free = guarded_free;
+        if (!request->checked) {
+                request->checked = checked_new(request);
+                request->checked_free = checked_free;
         }
-        spec.data = g = request->guard;
+        spec.data = g = request->checked;
         if (!g) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(request, NULL, &err);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
-#include "core/guest/guard.h"
+#include "core/guest/in-use.h"
 
 #include "core/guest/ha-volumes.h"
 #include "core/guest/overlays.h"
@@ -20,7 +20,7 @@ static const char *describe_slot(const Need *n, char buf[static SLOT_MAX])
         return buf;
 }
 
-static enum guard_verdict refuse_in_use(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict refuse_in_use(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
         char slot[SLOT_MAX];
 
@@ -40,17 +40,17 @@ static enum guard_verdict refuse_in_use(const Guest *g, const Need *n, const cha
                         err, -EBUSY,
                         "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or detach the volume",
                         volid, g->id, describe_slot(n, slot), g->node);
-        return GUARD_REFUSE;
+        return IN_USE_REFUSE;
 }
 
-static enum guard_verdict refuse(const Guest *g, const Need *n, const char *volid, const char *why,
-                                 struct storaged_error *err)
+static enum in_use_verdict refuse(const Guest *g, const Need *n, const char *volid, const char *why,
+                                  struct storaged_error *err)
 {
         char slot[SLOT_MAX];
 
         (void) error_set(err, -EBUSY, "volume '%s' is needed by guest %s (%s) on node %s: %s", volid, g->id,
                          describe_slot(n, slot), g->node, why);
-        return GUARD_REFUSE;
+        return IN_USE_REFUSE;
 }
 
 /* Proxmox VE looks it up in the configuration each time, also while the guest runs. */
@@ -74,7 +74,7 @@ static const char *why_it_must_stay(const Need *n)
 }
 
 /* Whether the guest's configuration can be given the volume's new name. */
-static enum guard_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
         bool is_in_conf = n->role == NEED_UNUSED || n->role == NEED_MEMORY || is_snippet(n);
         AUTO(freep) char *alias = NULL;
@@ -86,18 +86,18 @@ static enum guard_verdict judge_switch(const Guest *g, const Need *n, const char
         if (n->pinned || g->pinned)
                 return refuse(g, n, volid, n->pinned ?: g->pinned, err);
         if (g->vmid == 0 || !n->is_configured || volid_is_same(n->volid, volid))
-                return GUARD_SWITCH;
+                return IN_USE_SWITCH;
         (void) str_printf(&alias, "it knows it as '%s'; use that id", n->volid);
         return refuse(g, n, volid, alias ?: "it knows it by another id", err);
 }
 
-static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
 {
         bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && need_is_current(n);
 
         /* A template is copied first. The old one stays until its clones have followed. */
         if (n->is_readonly && !n->is_drive && str_skip(volid_get_file_name(volid), "base"))
-                return GUARD_PASS;
+                return IN_USE_PASS;
         if (g->is_unasked)
                 return refuse_in_use(g, n, volid, err);
         if (is_snippet(n) && !n->is_attached)
@@ -110,31 +110,31 @@ static enum guard_verdict judge_move(const Guest *g, const Need *n, const char *
 }
 
 /* A reader does not mind a copy. */
-static enum guard_verdict judge_other(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
-                                      struct storaged_error *err)
+static enum in_use_verdict judge_other(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+                                       struct storaged_error *err)
 {
-        if (intent != GUARD_FREE && intent != GUARD_DISCARD && !(intent == GUARD_MOVE && n->is_written))
-                return GUARD_PASS;
+        if (intent != IN_USE_FREE && intent != IN_USE_DISCARD && !(intent == IN_USE_MOVE && n->is_written))
+                return IN_USE_PASS;
         (void) error_set(err, -EBUSY, "volume '%s' is held open%s by %s on node %s: close or unmount it first", volid,
                          n->is_written ? " for writing" : "", g->id, g->node);
-        return GUARD_REFUSE;
+        return IN_USE_REFUSE;
 }
 
 /* Once a snapshot is written to, the layers above it are outdated: a copy or a merge would mix old and new data. */
-static enum guard_verdict judge_snapshot_as_drive(const Guest *g, const Need *n, const char *volid,
-                                                  enum guard_intent intent, struct storaged_error *err)
+static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const Need *n, const char *volid,
+                                                   enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(freep) char *why = NULL;
 
-        if (n->is_readonly && intent < GUARD_FREE)
-                return GUARD_PASS;
+        if (n->is_readonly && intent < IN_USE_FREE)
+                return IN_USE_PASS;
         (void) str_printf(&why, "its disk is the snapshot %s; %s", volid_get_file_name(n->volid),
                           n->is_readonly ? "detach that first" : GUEST_LEAVE_SNAPSHOT);
         return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
 }
 
-static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum guard_intent intent,
-                                     struct storaged_error *err)
+static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+                                      struct storaged_error *err)
 {
         const char *why = NULL;
         char slot[SLOT_MAX];
@@ -142,54 +142,54 @@ static enum guard_verdict judge_need(const Guest *g, const Need *n, const char *
         if (g->owner == GUEST_NONE)
                 return judge_other(g, n, volid, intent, err);
         if ((need_is_snapshot_as_drive(n) || (n->is_drive && need_is_on_snapshot_of(n, volid))) &&
-            intent != GUARD_RELEASE)
+            intent != IN_USE_RELEASE)
                 return judge_snapshot_as_drive(g, n, volid, intent, err);
-        if (intent == GUARD_MOVE)
+        if (intent == IN_USE_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
-        if (intent == GUARD_RELEASE && ((n->is_readonly && !need_is_below_overlay(g, n)) || is_snippet(n)))
-                return GUARD_PASS;
-        if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= GUARD_FREE))
+        if (intent == IN_USE_RELEASE && ((n->is_readonly && !need_is_below_overlay(g, n)) || is_snippet(n)))
+                return IN_USE_PASS;
+        if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= IN_USE_FREE))
                 return refuse_in_use(g, n, volid, err);
         /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
-        if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > GUARD_CHANGE)
+        if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > IN_USE_CHANGE)
                 return refuse(g, n, volid, g->problem, err);
         switch (intent) {
-        case GUARD_REWRITE:
+        case IN_USE_REWRITE:
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
                 if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* that memory has caches of the disk */
                         why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
-                return why ? refuse(g, n, volid, why, err) : GUARD_PASS;
-        case GUARD_FREE:
+                return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
+        case IN_USE_FREE:
                 /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */
                 why = n->role == NEED_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
-                return why ? refuse(g, n, volid, why, err) : GUARD_WARN;
-        case GUARD_RENAME:
+                return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
+        case IN_USE_RENAME:
                 if (n->role == NEED_CLOUDINIT)
                         return refuse(g, n, volid, "a cloud-init drive is known by its name; remove the drive first",
                                       err);
                 return judge_switch(g, n, volid, err);
-        case GUARD_DISCARD:
+        case IN_USE_DISCARD:
                 (void) error_set(err, -EBUSY,
                                  "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
                                  g->id, volid, describe_slot(n, slot), g->node);
-                return GUARD_REFUSE;
+                return IN_USE_REFUSE;
         default:
-                return GUARD_PASS;
+                return IN_USE_PASS;
         }
 }
 
-enum guard_verdict guard_judge(const Guest *g, const char *volid, enum guard_intent intent, const Need **ret_need,
-                               struct storaged_error *err)
+enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent, const Need **ret_need,
+                                 struct storaged_error *err)
 {
         const Need *first = guest_find_need(g, volid), *gravest = first;
-        enum guard_verdict verdict = first ? judge_need(g, first, volid, intent, err) : GUARD_PASS;
+        enum in_use_verdict verdict = first ? judge_need(g, first, volid, intent, err) : IN_USE_PASS;
 
         GUEST_EACH_NEED (n, g) {
                 bool is_on = need_is_on(n, volid) || (n->is_drive && need_is_on_snapshot_of(n, volid));
-                enum guard_verdict other = verdict < GUARD_REFUSE && n != first && is_on
-                                                   ? judge_need(g, n, volid, intent, err)
-                                                   : GUARD_PASS;
+                enum in_use_verdict other = verdict < IN_USE_REFUSE && n != first && is_on
+                                                    ? judge_need(g, n, volid, intent, err)
+                                                    : IN_USE_PASS;
 
                 if (other > verdict) {
                         verdict = other;
@@ -209,22 +209,23 @@ static int refuse_overlay(const Need *overlay, const char *volid, struct storage
                          overlay->slot, volid);
 }
 
-int guard_check(const Inventory *v, const char *volid, enum guard_intent intent, struct storaged_error *err)
+int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
 {
-        const Need *overlay = intent > GUARD_CHANGE && intent != GUARD_MOVE ? overlays_get(v, volid) : NULL;
+        const Need *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
         bool is_mirrored = false;
 
         /* The guests first: they explain what their swtpm or loop device has open. */
         INVENTORY_EACH (g, v) {
                 const Need *n = NULL;
 
-                if (g->owner != GUEST_NONE && guard_judge(g, volid, intent, &n, err) == GUARD_REFUSE)
+                if (g->owner != GUEST_NONE && in_use_judge(g, volid, intent, &n, err) == IN_USE_REFUSE)
                         return -EBUSY;
-                is_mirrored |= intent == GUARD_MOVE && n && n->is_drive && n->is_attached;
+                is_mirrored |= intent == IN_USE_MOVE && n && n->is_drive && n->is_attached;
         }
         /* libvirt's lock manager holds the disks of a running guest open for writing. */
         INVENTORY_EACH (g, v)
-                if (g->owner == GUEST_NONE && !is_mirrored && guard_judge(g, volid, intent, NULL, err) == GUARD_REFUSE)
+                if (g->owner == GUEST_NONE && !is_mirrored &&
+                    in_use_judge(g, volid, intent, NULL, err) == IN_USE_REFUSE)
                         return -EBUSY;
         return overlay ? refuse_overlay(overlay, volid, err) : ha_volumes_check(v, volid, intent, err);
 }
@@ -238,7 +239,7 @@ static bool enters_chain(const Guest *g, const Need *n, const char *volid)
         return n->role == NEED_BACKING && !n->is_attached;
 }
 
-int guard_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err)
+int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err)
 {
         const Need *overlay = deleted ? overlays_get(v, deleted) : NULL;
 
@@ -262,7 +263,7 @@ int guard_check_chain(const Inventory *v, const char *volid, const char *deleted
         return overlay ? refuse_overlay(overlay, volid, err) : 0;
 }
 
-int guard_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
+int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)
                 GUEST_EACH_NEED (n, g)
@@ -275,14 +276,15 @@ int guard_check_paths(const Inventory *v, const char *volid, const char *path, s
 }
 
 /* Only a move pays for a look at all storages: a script may free thousands of volumes. */
-static int add_overlays(Job *j, const char *volid, enum guard_intent intent, Inventory *v, struct storaged_error *err)
+static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, Inventory *v, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        if (intent <= GUARD_CHANGE || volid_split(volid, storage, &volname, NULL) < 0)
+        if (intent <= IN_USE_CHANGE || volid_split(volid, storage, &volname, NULL) < 0)
                 return 0;
-        return intent < GUARD_MOVE ? job_find_overlays_beside(j, volid, v, err) : job_find_overlays(j, storage, v, err);
+        return intent < IN_USE_MOVE ? job_find_overlays_beside(j, volid, v, err)
+                                    : job_find_overlays(j, storage, v, err);
 }
 
 static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
@@ -307,28 +309,28 @@ static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged
         return 0;
 }
 
-InventoryQuery guard_get_query(const char *volid, enum guard_intent intent)
+InventoryQuery in_use_get_query(const char *volid, enum in_use_intent intent)
 {
         static const enum inventory_depth depths[] = {
-                [GUARD_RELEASE] = INVENTORY_PROCESSES, [GUARD_CHANGE] = INVENTORY_VISIBLE,
-                [GUARD_REWRITE] = INVENTORY_VISIBLE,   [GUARD_FREE] = INVENTORY_VISIBLE,
-                [GUARD_RENAME] = INVENTORY_ALL,        [GUARD_MOVE] = INVENTORY_ALL,
-                [GUARD_DISCARD] = INVENTORY_ALL,
+                [IN_USE_RELEASE] = INVENTORY_PROCESSES, [IN_USE_CHANGE] = INVENTORY_VISIBLE,
+                [IN_USE_REWRITE] = INVENTORY_VISIBLE,   [IN_USE_FREE] = INVENTORY_VISIBLE,
+                [IN_USE_RENAME] = INVENTORY_ALL,        [IN_USE_MOVE] = INVENTORY_ALL,
+                [IN_USE_DISCARD] = INVENTORY_ALL,
         };
 
-        return (InventoryQuery) { depths[intent], .with_layers = intent > GUARD_CHANGE, .volid = volid,
-                                  .with_others = intent == GUARD_FREE || intent >= GUARD_MOVE };
+        return (InventoryQuery) { depths[intent], .with_layers = intent > IN_USE_CHANGE, .volid = volid,
+                                  .with_others = intent == IN_USE_FREE || intent >= IN_USE_MOVE };
 }
 
-int job_guard(Job *j, const char *volid, const char *node, enum guard_intent intent, struct storaged_error *err)
+int job_check_in_use(Job *j, const char *volid, const char *node, enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        InventoryQuery q = guard_get_query(volid, intent);
+        InventoryQuery q = in_use_get_query(volid, intent);
         int r;
 
-        q.node = intent == GUARD_RELEASE ? job_get_core(j)->node : node;
+        q.node = intent == IN_USE_RELEASE ? job_get_core(j)->node : node;
         r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err);
-        return r < 0 ? r : guard_check(&v, volid, intent, err);
+        return r < 0 ? r : in_use_check(&v, volid, intent, err);
 }
 
 /* A command line is outdated after a disk was unplugged or moved: it counts only if libvirt has not described the
@@ -342,8 +344,8 @@ static bool is_described(const Inventory *v, const Guest *process)
         return false;
 }
 
-int job_guard_under_lock(Job *j, const InventoryQuery *query, enum guard_intent intent, Inventory *v,
-                         struct storaged_error *err)
+int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_intent intent, Inventory *v,
+                            struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory rest = { 0 };
         InventoryQuery q = *query;
@@ -360,5 +362,5 @@ int job_guard_under_lock(Job *j, const InventoryQuery *query, enum guard_intent 
         }
         if (r >= 0)
                 r = trust_fences(j, volid, v, err) ?: add_overlays(j, volid, intent, v, err);
-        return r < 0 ? r : guard_check(v, volid, intent, err);
+        return r < 0 ? r : in_use_check(v, volid, intent, err);
 }
