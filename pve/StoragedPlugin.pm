@@ -129,6 +129,8 @@ package PVE::Storage::Custom::Storaged::Managed;
 
 use POSIX qw(ceil);
 
+my $STALL_SECONDS = 60;
+
 BEGIN {
     *change  = \&PVE::Storage::Custom::Storaged::Client::change;
     *data_of = \&PVE::Storage::Custom::Storaged::Client::data_of;
@@ -214,6 +216,8 @@ sub activate_storage {
         die "storage '$storeid' is not online\n" if !$builtin->check_connection($storeid, $scfg);
         return $builtin->activate_storage($storeid, $scfg, $cache);
     }
+    # The start or change that follows waits through a short stall. Later, Proxmox VE's own code would hang on it.
+    return 1 if $row->{state} eq 'unresponsive' && time() - ($row->{since} // 0) < $STALL_SECONDS;
     die join(': ', "storage '$storeid' is $row->{state}", $row->{reason} // ()) . "\n" if !$row->{active};
     return 1;
 }

@@ -78,6 +78,7 @@ static void usage(FILE *f)
               "  --trusted-proxies NETWORK,...  reverse proxies whose X-Forwarded-For names the caller\n"
               "  --web-dir DIR        directory of the web interface\n"
               "  --node-grace SECONDS wait this much longer than 3 s for a silent node (default: no longer)\n"
+              "  --stall-wait SECONDS how long starts and changes wait for a storage that hangs (default 60)\n"
               "  --stop-timeout SECONDS  how long a stop waits for tasks and requests (default: not at all)\n"
               "  --log-level LEVEL    error, warning, info or debug\n"
               "  --once METHOD PATH   answer one request (body on stdin) and exit: prints the status, then JSON\n"
@@ -178,6 +179,7 @@ enum {
         OPT_MAX_ABANDONED,
         OPT_GONE_AFTER,
         OPT_NODE_GRACE,
+        OPT_STALL_WAIT,
         OPT_LOCK_LIFE,
         OPT_LISTEN,
         OPT_PORT,
@@ -212,6 +214,8 @@ static int arguments_take(Arguments *a, int option, char **argv)
                 return parse_limit("max-abandoned", optarg, LIMIT_MAX, &a->core.max_abandoned);
         case OPT_NODE_GRACE:
                 return parse_limit("node-grace", optarg, LIMIT_MAX, &a->core.node_grace_s);
+        case OPT_STALL_WAIT:
+                return parse_limit("stall-wait", optarg, LIMIT_MAX, &a->core.stall_wait_s);
         case OPT_GONE_AFTER:
                 return parse_limit("gone-after", optarg, LIMIT_MAX, &a->core.gone_after_s);
         case OPT_LOCK_LIFE:
@@ -272,6 +276,7 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
                 { "trusted-proxies", required_argument, NULL, OPT_TRUSTED_PROXIES },
                 { "web-dir", required_argument, NULL, OPT_WEB_DIR },
                 { "node-grace", required_argument, NULL, OPT_NODE_GRACE },
+                { "stall-wait", required_argument, NULL, OPT_STALL_WAIT },
                 { "stop-timeout", required_argument, NULL, OPT_STOP_TIMEOUT },
                 { "log-level", required_argument, NULL, OPT_LOG_LEVEL },
                 { "once", required_argument, NULL, OPT_ONCE },
@@ -283,7 +288,10 @@ static int arguments_parse(Arguments *a, int argc, char **argv)
         };
         int c;
 
-        *a = (Arguments) { .core = { .max_workers = 512, .max_abandoned = 64, .root = getenv("STORAGED_ROOT") },
+        *a = (Arguments) { .core = { .max_workers = 512,
+                                     .max_abandoned = 64,
+                                     .stall_wait_s = 60,
+                                     .root = getenv("STORAGED_ROOT") },
                            .log_level = LOG_INFO };
         while ((c = getopt_long(argc, argv, "h", options, NULL)) >= 0) {
                 int r = arguments_take(a, c, argv);

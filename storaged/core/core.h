@@ -119,6 +119,7 @@ struct Core {
         json_object *node_records;           /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
         Recovery *recovery;                  /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s; /* DaemonOptions */
+        unsigned stall_wait_s;               /* likewise */
         uint32_t *containers;                /* the ids of all containers in the cluster directory */
         size_t n_containers;
         struct {

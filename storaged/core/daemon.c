@@ -626,6 +626,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         c->duties = o->is_passive ? NULL : duties;
         c->gone_after_s = o->gone_after_s > 0 ? o->gone_after_s : GONE_AFTER_S;
         c->node_grace_s = o->node_grace_s;
+        c->stall_wait_s = o->stall_wait_s;
         c->root_lock = -EBADF;
         c->start_usec = clock_usec(CLOCK_REALTIME);
         r = paths_init(&c->paths, o->root);

@@ -15,6 +15,7 @@ typedef struct DaemonOptions {
         unsigned max_workers;    /* maximum number of worker processes, including those of tasks */
         unsigned max_abandoned;  /* maximum number of workers that hang in the kernel */
         unsigned lock_life_s;    /* lifetime of cluster locks in a plain directory; 0: default */
+        unsigned stall_wait_s;   /* how long starts and changes wait for an unresponsive storage */
         unsigned node_grace_s;   /* added to the time in which another node must show a sign of life */
         unsigned gone_after_s;   /* after this time out of the cluster a node is presumed dead; 0: default */
         bool is_passive; /* only reads, beside a running daemon: no storages, tasks or locks, and creates no files */

@@ -29,6 +29,7 @@
 #define ACTIVATION_PAUSE_MAX_USEC (300 * USEC_PER_SEC)
 #define STALE_PAUSE_MAX_USEC (5 * USEC_PER_SEC) /* the administrator waits for the new mount */
 #define LET_GO_PAUSE_MAX_USEC (60 * USEC_PER_SEC)
+#define STALL_PAUSE_USEC (3 * USEC_PER_SEC) /* each try may leave a worker that hangs in the kernel */
 #define CRASH_WINDOW_USEC (10 * USEC_PER_SEC)
 
 typedef struct Waiter {
@@ -550,6 +551,66 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
                 rt->activation_usec = 0; /* a user wants it: don't wait for the next retry */
         runtime_enqueue(rt, q);
         return 0;
+}
+
+/* --- waiting through a stall */
+
+bool storage_may_be_stalled(Core *c, const char *id)
+{
+        const StorageRuntime *rt = runtime_find(c->storages, id);
+
+        if (!rt || rt->status.last.time == 0)
+                return false;
+        if (rt->status.state == STORAGE_UNRESPONSIVE)
+                return now_usec() - rt->status.since_usec < c->stall_wait_s * USEC_PER_SEC;
+        /* A status that times out takes the calls behind it along. */
+        return rt->is_refreshing && (!rt->queue.head || rt->queue.head->call.done == on_status);
+}
+
+static void on_awaited(void *call)
+{
+        job_call_done(call, NULL, NULL);
+}
+
+/* The pause counts from the last answer, so all who wait share one try. */
+static int refresh_after_pause(Job *j, const char *id, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        StorageRuntime *rt = runtime_find(c->storages, id);
+        uint64_t now = now_usec(), due = rt && !rt->is_refreshing ? rt->status.checked_usec + STALL_PAUSE_USEC : 0;
+        int r = due > now ? job_sleep(j, due - now, err) : 0;
+        JobCall *call;
+
+        rt = runtime_find(c->storages, id);
+        if (r < 0 || !rt || !config_find(c->config, id) || (rt->status.state == STORAGE_ACTIVE && !rt->is_refreshing))
+                return r;
+        call = job_call_new(j, err, "waiting for storage '%s' to answer", id);
+        if (!call)
+                return err->code;
+        rt->retry_usec = 0;
+        storage_refresh(c, config_find(c->config, id), on_awaited, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+static enum storage_state get_state(Core *c, const char *id)
+{
+        const StorageRuntime *rt = runtime_find(c->storages, id);
+
+        return rt ? rt->status.state : STORAGE_UNKNOWN;
+}
+
+int job_storage_await(Job *j, const char *id, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        bool has_stalled = get_state(c, id) == STORAGE_UNRESPONSIVE;
+        int r = refresh_after_pause(j, id, err);
+
+        while (r >= 0 && get_state(c, id) == STORAGE_UNRESPONSIVE && storage_may_be_stalled(c, id)) {
+                has_stalled = true;
+                r = refresh_after_pause(j, id, err);
+        }
+        /* The call that sat through the stall may have ended with an error, although the storage is back. */
+        return r >= 0 && has_stalled && get_state(c, id) == STORAGE_INACTIVE ? refresh_after_pause(j, id, err) : r;
 }
 
 /* --- the table */

@@ -77,6 +77,10 @@ unsigned storage_table_count_unknown(const StorageTable *t);
  */
 int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, struct storaged_error *err);
 
+/* Whether a call might fail now, but not in a moment, as during a path failover. */
+bool storage_may_be_stalled(Core *c, const char *id);
+/* Waits until such a storage answers, or has been unresponsive for Core.stall_wait_s. It returns 0 in both cases. */
+int job_storage_await(Job *j, const char *id, struct storaged_error *err);
 /* Refreshes the state, once for all callers, and calls `fn` when it is known or has timed out. */
 void storage_refresh(Core *c, const StorageConfig *s, void (*fn)(void *userdata), void *userdata);
 /* The last known state; never NULL. */

@@ -333,9 +333,29 @@ static void job_prepare(VolumeJob *j)
                 job_admit(j);
 }
 
+static int await_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        const VolumeJob *v = request;
+
+        (void) ret;
+        return job_storage_await(j, v->storage, err);
+}
+
+/* Starts and changes wait through a stall. They do so before the lock is taken, so that other nodes don't wait, too. */
+static void job_prepare_patiently(VolumeJob *j)
+{
+        bool is_change = volume_op_has(j->op, OP_DATA) && volume_op_has(j->op, OP_LOCKED | OP_WRITES);
+        bool is_patient = is_change || j->op == &volume_ops[VOLUME_LIST_CHAIN]; /* a start asks for the chain */
+
+        if (is_patient && !j->lock && storage_may_be_stalled(j->core, j->storage))
+                volume_job_step(j, await_storage, job_prepare);
+        else
+                job_prepare(j);
+}
+
 static void on_limit_known(void *userdata)
 {
-        job_prepare(userdata);
+        job_prepare_patiently(userdata);
 }
 
 /* A part of a larger task is limited by that task, unless it is given a limit. */
@@ -348,7 +368,7 @@ static void job_start(VolumeJob *j)
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
 
         if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
-                job_prepare(j);
+                job_prepare_patiently(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
                 volume_job_end(j, NULL, &err);

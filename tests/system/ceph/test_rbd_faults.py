@@ -16,6 +16,8 @@ BUSY = 3 * SOON     # what this machine may take with everything else that runs 
 
 
 class FaultCase(CephTest):
+    daemon_args = ("--stall-wait", "1")
+
     def setUp(self):
         super().setUp()
         self.pool = self.add_rbd("kube")

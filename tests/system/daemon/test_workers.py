@@ -91,6 +91,13 @@ class Workers(DaemonTest):
         self.assertEqual(self.d.volids("bad"), [])
         wait_until(lambda: start_time(pid) is None, "the frozen one is killed")
 
+    def test_a_start_waits_for_an_unresponsive_storage(self):
+        volume = self.d.alloc("bad", vmid=100, size="1024")
+        os.kill(self.victim, signal.SIGSTOP)
+        self.d.settled("bad", "unresponsive")
+        self.d.post(self.d.at("bad", "/activate"), volume=volume)
+        self.assertEqual(self.d.status("bad")["state"], "active")
+
     def timed(self):
         begun = time.monotonic()
         self.d.get("/nodes/n1/storage")
