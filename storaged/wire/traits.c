@@ -8,9 +8,11 @@
 #include "wire/json-rows.h"
 
 /* In the order of the bits. */
-static const char *const flag_names[] = { "content-dirs", "local-path", "mounted",     "trial-write", "zeroes-allocate",
-                                          "sector-sizes", "chain-only", "group-locks", "luns",        "host-streams",
-                                          "volume-locks", NULL };
+static const char *const flag_names[] = {
+        "content-dirs", "local-path",       "mounted",     "trial-write", "zeroes-allocate",
+        "sector-sizes", "chain-only",       "group-locks", "luns",        "host-streams",
+        "volume-locks", "activation-locks", NULL
+};
 
 static const struct Text {
         const char *key;

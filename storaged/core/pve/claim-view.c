@@ -29,7 +29,7 @@ int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_erro
         int r = node_check_quorum(c->core, NULL, err);
 
         if (r >= 0)
-                r = job_lock_volume(j, c->volid, LOCK_VOLUME, wait_usec, &ret->lock, err);
+                r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, wait_usec, &ret->lock, err);
         if (r >= 0)
                 r = job_read_records(j, c->volid, &ret->records, err);
         return r < 0 ? r : job_inventory_of_configs(j, &ret->configs, err);

@@ -51,11 +51,26 @@ static int add_names(LockPlan *p, const StrList *storages, const char *volname)
         return 0;
 }
 
+/* Whether the volume's own lock is enough for that on this storage. */
+static bool spares_storage(const Core *c, const StorageConfig *s, const char *volname, enum lock_scope scope)
+{
+        AUTO(vg_record_deinit) VgRecord group = { 0 };
+
+        if (storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS))
+                return scope != LOCK_STORAGE;
+        if (scope != LOCK_ACTIVATION || !storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS))
+                return false;
+        if (!str_ends_with(volname, ".qcow2"))
+                return true;
+        group_read_record(c, s, &group);
+        return group.has_locks;
+}
+
 static int plan(Core *c, const char *storage, const char *volname, enum lock_scope scope, LockPlan *ret)
 {
         AUTO(strlist_deinit) StrList twins = STRLIST_INIT, storages = STRLIST_INIT;
         const StorageConfig *own = config_find(c->config, storage);
-        bool has_own_lock;
+        bool has_own_lock, is_enough = scope != LOCK_STORAGE;
         int r = *volname ? twins_list(c, storage, &twins) : strlist_adds(&twins, storage);
 
         ret->is_local = own && !own->is_shared;
@@ -66,14 +81,16 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
 
                 if (!s || s->is_shared == ret->is_local)
                         continue;
-                has_own_lock &= storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS);
+                has_own_lock &= storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS) ||
+                                storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS);
+                is_enough = is_enough && spares_storage(c, s, volname, scope);
                 r = strlist_adds(&storages, s->id);
         }
         if (r >= 0 && storages.n == 0)
                 r = strlist_adds(&storages, storage);
         if (r >= 0 && has_own_lock)
                 r = add_names(ret, &storages, volname_canonical(volname));
-        if (r < 0 || (has_own_lock && scope == LOCK_VOLUME && (ret->is_local || volume_locks_are_agreed(c))))
+        if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed(c))))
                 return r;
         return add_names(ret, &storages, NULL) ?: group_name_lock(c, storage, volname, &ret->device);
 }

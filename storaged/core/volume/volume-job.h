@@ -46,6 +46,8 @@ static inline bool volume_op_has(const VolumeOp *op, unsigned flag)
 /* The storage's lock is for whatever adds or removes a name. */
 static inline enum lock_scope volume_op_get_scope(const VolumeOp *op)
 {
+        if (volume_op_has(op, OP_LEASED))
+                return LOCK_ACTIVATION;
         return volume_op_has(op, OP_VOLUME) && !volume_op_has(op, OP_ENDS_VOLUME | OP_GIVES_VOLUME | OP_COUNTS)
                        ? LOCK_VOLUME
                        : LOCK_STORAGE;

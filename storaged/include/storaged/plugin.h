@@ -397,6 +397,11 @@ enum storaged_trait {
          * and beside calls that add or remove volumes. They then get the volume's lock instead of the storage's.
          */
         STORAGED_TRAIT_VOLUME_LOCKS = 1 << 10,
+        /*
+         * The same for activations and deactivations alone: of raw volumes, and of all volumes if their group is locked
+         * by lvmlockd, which then protects whatever they change in its metadata.
+         */
+        STORAGED_TRAIT_ACTIVATION_LOCKS = 1 << 11,
 };
 
 /*

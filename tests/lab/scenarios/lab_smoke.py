@@ -37,9 +37,11 @@ class Smoke(HaWords, Moves, LabCase):
         self.create_group("dlm")
         volume = self.alloc(1, 100)
         wait_until(lambda: all(self.volumes(n, "ibm") == [volume] for n in ALL), "all nodes list the volume", 120, 0.5)
+        self.must(3, "mkdir /etc/pve/priv/lock/storage-ibm")  # as if n3 had died in an allocation
         self.pvesm(1, f"activate {volume}")
         self.refused(2, f"pvesm activate {volume}", "n1")
         self.pvesm(1, f"deactivate {volume}")
+        self.must(3, "rmdir /etc/pve/priv/lock/storage-ibm")
         self.free(2, volume)
 
     def test_2_the_disk_of_a_running_guest_moves_to_nfs(self):

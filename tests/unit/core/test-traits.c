@@ -165,6 +165,8 @@ static void our_plugins_agree_with_the_table(void **state)
                 known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* of the code: an older plugin must not inherit it */
                 if (strstr(text, "volume-locks"))
                         known.flags |= STORAGED_TRAIT_VOLUME_LOCKS;
+                if (str_eq(types[i], "lvm"))
+                        known.flags |= STORAGED_TRAIT_ACTIVATION_LOCKS;
                 traits_write(&known, &b);
                 assert_int_equal(json_parse(b.data, b.len, &expected), 0);
                 assert_string_equal(json_text(json_get(declared, "traits")), json_text(expected));
