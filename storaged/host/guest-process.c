@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "base/boot-id.h"
 #include "base/fs.h"
 #include "base/parse.h"
 #include "wire/json-rows.h"
@@ -29,8 +30,9 @@ static int read_proc(pid_t pid, const char *name, char **ret, size_t *ret_len)
 int guest_process_get_start(pid_t pid, char **ret)
 {
         AUTO(strlist_deinit) StrList fields = STRLIST_INIT;
-        AUTO(freep) char *stat = NULL, *boot = NULL;
-        int r = fs_read_file("/proc/sys/kernel/random/boot_id", 64, &boot, NULL);
+        AUTO(freep) char *stat = NULL;
+        char boot[BOOT_ID_SIZE];
+        int r = boot_id_read(boot);
 
         if (r >= 0)
                 r = read_proc(pid, "stat", &stat, NULL);

@@ -9,6 +9,7 @@
 #include <net/if.h>
 #include <netdb.h>
 
+#include "base/boot-id.h"
 #include "base/clock.h"
 #include "base/parse.h"
 #include "cluster/membership.h"
@@ -292,15 +293,15 @@ static int list_addresses(StrList *ret)
 int roster_make_record(bool has_watchdog, json_object **ret)
 {
         AUTO(strlist_deinit) StrList list = STRLIST_INIT;
-        AUTO(freep) char *boot = NULL, *nvme_host = NULL, *addresses = NULL;
+        AUTO(freep) char *nvme_host = NULL, *addresses = NULL;
         AUTO_JSON *o = json_object_new_object();
-        int r = fs_read_file("/proc/sys/kernel/random/boot_id", ROSTER_BOOT_SIZE, &boot, NULL);
+        char boot[BOOT_ID_SIZE];
+        int r = boot_id_read(boot);
 
         if (r >= 0)
                 r = list_addresses(&list);
         if (r < 0)
                 return r;
-        boot[strcspn(boot, "\n")] = '\0';
         if (fs_read_file("/etc/nvme/hostid", LINE_MAX, &nvme_host, NULL) >= 0)
                 nvme_host[strspn(nvme_host, "0123456789abcdefABCDEF-")] = '\0';
         addresses = strlist_join(&list, ",");

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
 
+#include "base/boot-id.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/parse.h"
@@ -33,9 +34,9 @@
 
 HaAgent *ha_agent_get(Core *c)
 {
-        AUTO(freep) char *boot = NULL;
+        char boot[BOOT_ID_SIZE];
 
-        if (c->ha_agent || fs_read_file("/proc/sys/kernel/random/boot_id", 64, &boot, NULL) < 0)
+        if (c->ha_agent || boot_id_read(boot) < 0)
                 return c->ha_agent;
         c->ha_agent = calloc(1, sizeof(HaAgent));
         if (c->ha_agent)
