@@ -95,32 +95,33 @@ struct Core {
         Luns *luns;                 /* core/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
-        const struct Duty *const *duties;    /* core/job/duty.h; NULL ends; NULL: passive */
-        LIST_HEAD(, DutyState) duty_states;  /* core/job/duty.c */
-        Streams *streams;                    /* core/nodes/stream.h */
-        Proofs *proofs;                      /* core/storage/proof.h */
-        struct Monitor *monitor;             /* core/monitor/monitor.h; NULL: passive */
-        struct GuestAgents *agents;          /* core/guest/agent.h; NULL until the first call */
-        struct GuestCache *guests;           /* core/guest/inventory.h; NULL until the first call */
-        sd_event_source *definitions_watch;  /* core/guest/definitions.c */
-        struct Follower *follower;           /* core/guest/follow.h; NULL without libvirt */
-        uint64_t resume_looked_usec;         /* core/guest/resume.h */
-        struct Pauses *pauses;               /* core/guest/pauses.h; NULL until the first look */
-        struct ThinWatch *thin;              /* core/thin/watch.h; NULL until a thin disk may be active */
-        struct Fencing *fencing;             /* core/fencing/upkeep.h; NULL: passive */
-        struct HaPresence *ha;               /* core/ha/failover/presence.h; NULL: passive */
-        struct HaAgent *ha_agent;            /* core/ha/failover/agent.h */
-        bool is_ha_used;                     /* core/ha/store/store.h */
-        Gather *gather;                      /* core/nodes/gather.h */
-        json_object *first_seen;             /* wire/first-seen.h */
-        json_object *pve_state;              /* core/pve/host.c */
-        bool has_renewal_failed;             /* core/members/renewal.c: the last attempt left work to do */
-        VolumeHold *holds;                   /* core/volume/hold.c */
-        json_object *node_records;           /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
-        Recovery *recovery;                  /* core/volume/migrate.h */
-        unsigned gone_after_s, node_grace_s; /* DaemonOptions */
-        unsigned stall_wait_s;               /* likewise */
-        uint32_t *containers;                /* the ids of all containers in the cluster directory */
+        const struct Duty *const *duties;           /* core/job/duty.h; NULL ends; NULL: passive */
+        LIST_HEAD(, DutyState) duty_states;         /* core/job/duty.c */
+        Streams *streams;                           /* core/nodes/stream.h */
+        Proofs *proofs;                             /* core/storage/proof.h */
+        struct Monitor *monitor;                    /* core/monitor/monitor.h; NULL: passive */
+        struct GuestAgents *agents;                 /* core/guest/agent.h; NULL until the first call */
+        struct GuestCache *guests;                  /* core/guest/inventory.h; NULL until the first call */
+        sd_event_source *definitions_watch;         /* core/guest/definitions.c */
+        struct Follower *follower;                  /* core/guest/follow.h; NULL without libvirt */
+        struct RunningPublisher *running_publisher; /* core/guest/publish-running.h */
+        uint64_t resume_looked_usec;                /* core/guest/resume.h */
+        struct Pauses *pauses;                      /* core/guest/pauses.h; NULL until the first look */
+        struct ThinWatch *thin;                     /* core/thin/watch.h; NULL until a thin disk may be active */
+        struct Fencing *fencing;                    /* core/fencing/upkeep.h; NULL: passive */
+        struct HaPresence *ha;                      /* core/ha/failover/presence.h; NULL: passive */
+        struct HaAgent *ha_agent;                   /* core/ha/failover/agent.h */
+        bool is_ha_used;                            /* core/ha/store/store.h */
+        Gather *gather;                             /* core/nodes/gather.h */
+        json_object *first_seen;                    /* wire/first-seen.h */
+        json_object *pve_state;                     /* core/pve/host.c */
+        bool has_renewal_failed;                    /* core/members/renewal.c: the last attempt left work to do */
+        VolumeHold *holds;                          /* core/volume/hold.c */
+        json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
+        Recovery *recovery;                         /* core/volume/migrate.h */
+        unsigned gone_after_s, node_grace_s;        /* DaemonOptions */
+        unsigned stall_wait_s;                      /* likewise */
+        uint32_t *containers;                       /* the ids of all containers in the cluster directory */
         size_t n_containers;
         struct {
                 char digest[DIGEST_SHA1_HEX]; /* of the storage.cfg for which an update was begun */

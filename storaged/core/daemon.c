@@ -30,6 +30,7 @@
 #include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
+#include "core/guest/publish-running.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/can-fence.h"
 #include "core/ha/failover/disks.h"
@@ -129,6 +130,7 @@ static const Duty *const duties[] = {
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
         &definitions_duty,      /* core/guest/definitions.c */
+        &publish_running_duty,  /* core/guest/publish-running.c */
         &follow_duty,           /* core/guest/follow.c */
         &thin_duty,             /* core/thin/watch.c */
         &ha_agent_duty,         /* core/ha/failover/agent.c */
@@ -705,6 +707,7 @@ Core *daemon_free(Core *c)
         ha_agent_end(c);
         c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
         follow_end(c);
+        publish_running_end(c);
         thin_end_watch(c);
         guest_agents_end(c);
         inventory_end(c);

@@ -12,6 +12,7 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/guest/overlays.h"
+#include "core/nodes/running.h"
 #include "core/volume/records.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
@@ -275,10 +276,12 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
 
 /* --- leases */
 
-/* A guest that was started without storaged has no lease. Its <vmid>.conf says which node to ask. */
+/* A guest that was started without storaged has no lease. Its <vmid>.conf or its node's record says which node to ask.
+ */
 static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 }, there = { 0 };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const VolumeRecords *records = g->request->records;
         InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
         const Core *c = job_get_core(j);
@@ -286,13 +289,17 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
 
         if (r != 0 || lease_is_held(&records->lease) || records->is_shared_disk)
                 return r < 0 ? r : 0;
-        r = job_inventory_of_configs(j, &confs, err);
+        r = job_inventory_of_configs(j, &confs, err) ?: job_running_find_nodes(j, g->volid, &nodes, err);
         INVENTORY_EACH (guest, &confs) {
                 const Need *n = guest_find_need(guest, g->volid);
 
-                q.node = guest->node;
-                if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(q.node, c->node))
-                        r = job_inventory(j, &q, &there, err);
+                if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(guest->node, c->node) &&
+                    !strlist_has(&nodes, guest->node) && strlist_adds(&nodes, guest->node) < 0)
+                        r = error_oom(err);
+        }
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
+                q.node = nodes.items[i];
+                r = job_inventory(j, &q, &there, err);
         }
         return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err);
 }

@@ -11,6 +11,7 @@
 #include "core/guest/definitions.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
+#include "core/nodes/running.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -135,9 +136,10 @@ int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
 
 typedef struct Asking {
         const InventoryQuery *query;
-        StrList nodes;    /* still to be asked */
-        StrList answered; /* including this node */
-        StrList absent;   /* members that don't have the storage */
+        StrList nodes;     /* still to be asked */
+        StrList answered;  /* including this node */
+        StrList absent;    /* members that don't have the storage */
+        Inventory running; /* from the records of online nodes that are silent */
         bool is_shared;
 } Asking;
 
@@ -146,6 +148,7 @@ static void asking_deinit(Asking *a)
         strlist_deinit(&a->nodes);
         strlist_deinit(&a->answered);
         strlist_deinit(&a->absent);
+        inventory_deinit(&a->running);
 }
 
 static int choose_nodes(const Core *c, Asking *a)
@@ -195,12 +198,40 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
-/* Whether the node's records stand in for its answer. An online node may run guests that are in no record. */
-static bool do_records_count(const InventoryQuery *q, const Member *m, int error)
+/* 1: the node's record of its running guests stands in for its answer, and was added; 0: it doesn't. */
+static int add_running(Job *j, Asking *a, const char *node, int error)
 {
-        bool lacks_route = error == -ENOENT || error == -ENOSYS || error == -EOPNOTSUPP;
+        AUTO_JSON *rows = job_running_stand_in(j, node, error);
+        size_t first = a->running.guests.n;
+        int r = inventory_add_json(&a->running, rows);
 
-        return !m || !m->is_online || q->trusts_configs || lacks_route;
+        for (size_t i = first; r >= 0 && i < a->running.guests.n; i++)
+                r = str_set(&a->running.guests.items[i].node, node);
+        return r < 0 ? r : rows != NULL;
+}
+
+static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList all = a->nodes;
+
+        a->nodes = STRLIST_INIT;
+        VEC_EACH (node, &all) {
+                int r = running_is_late(job_get_core(j), *node) ? add_running(j, a, *node, -ETIMEDOUT) : 0;
+
+                if (r < 0 || (r == 0 && strlist_adds(&a->nodes, *node) < 0))
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* 1 if the node's records stand in for its answer. An online node may run guests that are in no configuration. */
+static int do_records_count(Job *j, Asking *a, const char *node, int error)
+{
+        const Member *m = membership_find(job_get_core(j)->members, node);
+
+        if (!m || !m->is_online || error == -ENOENT || error == -ENOSYS || error == -EOPNOTSUPP)
+                return 1;
+        return add_running(j, a, node, error) ?: a->query->trusts_configs;
 }
 
 /* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
@@ -214,16 +245,13 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                 return r;
         strlist_deinit(&a->nodes);
         for (const NodeAnswer *answer = answers.items; answer < answers.items + answers.n; answer++) {
-                const Member *m = membership_find(job_get_core(j)->members, answer->node);
                 int code = answer->err.code;
 
                 if (code >= 0)
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
                         r = strlist_adds(&a->nodes, answer->node);
-                else if (do_records_count(a->query, m, code))
-                        r = 0;
-                else
+                else if ((r = do_records_count(j, a, answer->node, code)) == 0)
                         return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
                                          answer->err.text);
                 if (r < 0)
@@ -310,7 +338,7 @@ static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct stor
         return job_add_published_guests(j, &silent, v, err);
 }
 
-static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
+static int add_silent_nodes(Job *j, Asking *a, Inventory *v, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t first = v->guests.n;
@@ -321,6 +349,9 @@ static int add_silent_nodes(Job *j, const Asking *a, Inventory *v, struct storag
                         r = job_read_configs(j, nodes.items[i], v, err);
         if (r >= 0 && a->query->depth != INVENTORY_PROCESSES)
                 r = add_silent_domains(j, a, v, err);
+        INVENTORY_EACH (g, &a->running)
+                if (r >= 0 && inventory_add(v, g) < 0)
+                        r = error_oom(err);
         for (size_t i = first; i < v->guests.n; i++)
                 mark_unasked(&v->guests.items[i]);
         return r;
@@ -390,7 +421,7 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 r = job_inventory_here(j, q, ret, err);
         if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
                 return r;
-        r = recall_absent_nodes(j, &a, err);
+        r = recall_absent_nodes(j, &a, err) ?: skip_late_nodes(j, &a, err);
         if (r >= 0)
                 r = ask_nodes(j, &a, path.data, ret, err);
         if (r < 0)

@@ -71,9 +71,9 @@ int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
- * The guests of all nodes that the query selects. It fails if one of them is online and does not answer. Of a node that
- * is offline, too old or no member, it has the <vmid>.conf files and what definitions.h knows, as guests that are
- * is_unasked.
+ * The guests of all nodes that the query selects. Of a node that is offline, silent, too old or no member, it has the
+ * <vmid>.conf files and what the node has published, as guests that are is_unasked. It fails if a node is online, does
+ * not answer, and has no current record (core/nodes/running.h).
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /* All guests of the nodes that answer. */

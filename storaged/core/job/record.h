@@ -28,6 +28,7 @@ enum record_kind {
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_DEFINITIONS,
+        RECORD_RUNNING,
         RECORD_SNAPSHOT,
         RECORD_MOVE,
         RECORD_MARK,

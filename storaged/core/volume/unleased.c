@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "core/config/traits.h"
 #include "core/nodes/fenced.h"
+#include "core/nodes/running.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/lease.h"
@@ -30,9 +31,17 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 
 /* --- before a lease or a change */
 
+/* Whether a node whose storaged is silent has published that no guest there uses the volume without a lease. */
+static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error)
+{
+        AUTO_JSON *guests = job_running_stand_in(j, node, error);
+
+        return guests && !running_has_name(guests, v->volname);
+}
+
 /*
  * Has the other nodes that are online remove their devices of the volume, unless `fenced` shows them as cut off.
- * Each answer may be an error.
+ * Each answer may be an error. A silent node that is ruled out may keep a device, which its next activation replaces.
  */
 static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_object *fenced, Answers *ret,
                          struct storaged_error *err)
@@ -46,14 +55,20 @@ static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_obje
         if (!s)
                 return err->code;
         r = sharing_list_nodes(v->core, s, &all);
-        for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if (!str_eq(all.items[i], v->core->node) &&
-                    !json_get_bool(fenced_get_row(fenced, all.items[i], s->id), "fenced", false))
-                        r = strlist_adds(&nodes, all.items[i]);
+        VEC_EACH (node, &all) {
+                if (str_eq(*node, v->core->node) ||
+                    json_get_bool(fenced_get_row(fenced, *node, v->storage), "fenced", false))
+                        continue;
+                if (r >= 0 && !(running_is_late(v->core, *node) && is_ruled_out(j, v, *node, -ETIMEDOUT)))
+                        r = strlist_adds(&nodes, *node);
+        }
         if (r < 0)
                 return error_oom(err);
         a.nodes = (const char *const *) nodes.items;
         r = nodes.n > 0 ? job_act(j, &a, ret, &why) : 0;
+        for (NodeAnswer *one = ret->items; one < ret->items + ret->n; one++)
+                if (one->err.code < 0 && is_ruled_out(j, v, one->node, one->err.code))
+                        one->err.code = 0;
         return r < 0 && ret->n == 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 

@@ -479,6 +479,7 @@ class Cluster(Refusals, ClusterTest):
         other, state = self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n3")
         self.n3.stop()
+        pathlib.Path(self.shared, "priv/storaged/running/n3.json").unlink(missing_ok=True)  # as with an older release
         self.all_refused(self.n1, [("free", other), ("free", self.volid)], "can't list the guests of node n3")
         os.makedirs(self.shared + "/priv/storaged/managed")
         pathlib.Path(self.shared, "priv/storaged/managed/pool").touch()
@@ -492,6 +493,26 @@ class Cluster(Refusals, ClusterTest):
         base = self.n1.alloc("pool", 103, format="raw")
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.n1.path(base), self.path)
         self.all_refused(self.n1, [("free", base)], "guest 100 (backing file of virtio0) on node n3")
+
+    def test_the_record_of_a_silent_node_answers_for_it(self):
+        self.n1.pvesm("snapshot", self.volid, "before")
+        free = [self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)]
+        QemuGuest(self, self.n3, "by-hand", [self.path], drive=",file.locking=off")
+        self.n1.pvesm("set", "pool", "--content", "images")  # QEMU's program is not below the node's root, so its start wakes nobody
+        record = pathlib.Path(self.shared, "priv/storaged/running/n3.json")
+        wait_until(lambda: record.exists() and self.volid in record.read_text().replace("\\/", "/"), "n3 has published the guest")
+        self.all_refused(self.n1, [("activate", self.volid)], "is in use by guest by-hand")
+
+        def only_its_volumes_are_refused():
+            self.n1.pvesm("free", free.pop())
+            self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "on node n3, which can't be asked")
+        os.kill(self.n3.pid, signal.SIGSTOP)
+        try:
+            only_its_volumes_are_refused()
+        finally:
+            os.kill(self.n3.pid, signal.SIGCONT)
+        self.n3.stop()
+        only_its_volumes_are_refused()
 
     def test_a_migration_is_not_ended_under_the_running_guest(self):
         self.n1.pvesm("activate", self.volid)

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Nothing tells us when somebody starts QEMU by hand, or plugs a disk into it. So we watch QEMU's program for being
+ * opened, and compare the open files of running guests at intervals. Their monitors are asked only after a change.
+ */
+#include "core/guest/publish-running.h"
+
+#include <sys/utsname.h>
+
+#include "base/boot-id.h"
+#include "base/parse.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/guest/inventory.h"
+#include "core/guest/volumes.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "host/guest-process.h"
+#include "wire/json-build.h"
+
+#define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
+#define BUSY_USEC (5 * USEC_PER_SEC)
+#define IDLE_USEC (60 * USEC_PER_SEC) /* QEMU may be installed in another place */
+
+typedef struct RunningPublisher {
+        sd_event_source *watch;
+        char *published; /* the sketch that the record was made from; or NULL */
+        StrList leased;  /* "PID VOLUME": known to have its lease, which stays while the guest runs */
+        bool doubts_all; /* the record or leases may be gone, or paths may have become volumes */
+} RunningPublisher;
+
+void publish_running_end(Core *c)
+{
+        if (!c->running_publisher)
+                return;
+        (void) sd_event_source_disable_unref(c->running_publisher->watch);
+        free(c->running_publisher->published);
+        strlist_deinit(&c->running_publisher->leased);
+        free(TAKE(c->running_publisher));
+}
+
+/* --- has anything changed? */
+
+/* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if no guest runs. */
+typedef struct Sketch {
+        const char *root;
+        StrBuf text;
+} Sketch;
+
+static void sketch_deinit(Sketch *s)
+{
+        strbuf_deinit(&s->text);
+}
+
+static int add_file(void *text, const OpenFile *f)
+{
+        strbuf_addf(text, " %s", f->path);
+        return 0;
+}
+
+static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO_JSON *containers = json_object_new_array();
+        Sketch *s = data;
+        uint64_t pid;
+        int r = containers ? guest_process_list_containers(s->root, containers) : -ENOMEM;
+
+        (void) is_ending;
+        JSON_EACH (vmid, containers)
+                strbuf_addf(&s->text, "\nct %s", json_object_get_string(vmid));
+        if (r >= 0)
+                r = fs_list_dir("/proc", &names);
+        VEC_EACH (name, &names)
+                if (r >= 0 && parse_u64(*name, &pid) >= 0 && guest_process_is_qemu((pid_t) pid)) {
+                        strbuf_addf(&s->text, "\n%s", *name);
+                        r = guest_process_each_file((pid_t) pid, add_file, &s->text);
+                }
+        if (r >= 0)
+                r = strbuf_error(&s->text);
+        return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
+}
+
+static int on_opened(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source, (void) event;
+        duty_want(core, &publish_running_duty, START_USEC);
+        return 0;
+}
+
+/* An upgrade replaces the program, so the watch is renewed. Without a watch, the intervals have to do. */
+static void watch_qemu(Core *c)
+{
+        AUTO(freep) char *path = NULL;
+        sd_event_source *watch = NULL;
+        struct utsname host;
+
+        if (uname(&host) == 0 && str_printf(&path, "%s/usr/bin/qemu-system-%s", c->paths.root, host.machine) >= 0)
+                (void) sd_event_add_inotify(c->event, &watch, path, IN_OPEN, on_opened, c);
+        (void) sd_event_source_disable_unref(c->running_publisher->watch);
+        c->running_publisher->watch = watch;
+}
+
+/* --- the record */
+
+static bool is_shared(const Core *c, const Need *n)
+{
+        for (size_t i = 0; n->volid && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (s->is_shared && volid_is_on(n->volid, s->id))
+                        return true;
+        }
+        return n->aliases.n > 0;
+}
+
+/* 1 if this node has the lease. Then `leased` notes that for the next time. */
+static int has_lease(Job *j, const Guest *g, const Need *n, StrList *leased, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *key = NULL;
+        GuestVolumeState state = { 0 };
+
+        if (str_printf(&key, "%ju %s", (uintmax_t) g->pid, n->volid) < 0)
+                return error_oom(err);
+        state.is_held = strlist_has(&job_get_core(j)->running_publisher->leased, key);
+        if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
+                return job_check_stop(j, err);
+        return state.is_held && strlist_adds(leased, key) < 0 ? error_oom(err) : state.is_held;
+}
+
+/* A lease says the same and ends on time, so leased volumes are left out. Then an ordinary start writes nothing. */
+static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
+{
+        AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid);
+
+        GUEST_EACH_NEED (n, g) {
+                const Need kept = { n->role,
+                                    n->slot,
+                                    NULL,
+                                    n->volid,
+                                    n->aliases,
+                                    .is_drive = n->is_drive,
+                                    .is_configured = true,
+                                    .is_readonly = n->is_readonly,
+                                    .is_cdrom = n->is_cdrom,
+                                    .is_shareable = n->is_shareable };
+                int r;
+
+                if (!need_is_in_use(g, n) || !is_shared(job_get_core(j), n))
+                        continue;
+                r = has_lease(j, g, n, leased, err);
+                if (r < 0)
+                        return r;
+                if (r == 0 && json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept)) < 0)
+                        return error_oom(err);
+        }
+        return json_get(row, "needs") && json_push(rows, TAKE(row)) < 0 ? error_oom(err) : 0;
+}
+
+static int write_record(Job *j, bool has_guests, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        Core *c = job_get_core(j);
+        char boot[BOOT_ID_SIZE] = "";
+        int r = 0;
+
+        (void) boot_id_read(boot); /* without it, the record never counts */
+        if (!rows || json_add_string(record, "boot", boot) < 0)
+                return error_oom(err);
+        if (has_guests)
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES }, &v, err);
+        INVENTORY_EACH (g, &v)
+                if (r >= 0)
+                        r = add_row(j, g, rows, &leased, err);
+        strlist_deinit(&c->running_publisher->leased);
+        c->running_publisher->leased = leased;
+        leased = STRLIST_INIT;
+        if (r >= 0)
+                r = job_record_read(j, RECORD_RUNNING, c->node, &old, err);
+        if (r < 0 || (json_object_equal(rows, json_get(old, "guests")) && str_eq(json_get_string(old, "boot"), boot)))
+                return r;
+        return job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
+}
+
+static int publish(Job *j, void *data, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        AUTO(sketch_deinit) Sketch s = { c->paths.root, STRBUF_INIT };
+        RunningPublisher *p;
+        int r;
+
+        (void) data;
+        if (!membership_is_quorate(c->members) || c->is_config_unknown)
+                return 0;
+        p = c->running_publisher = c->running_publisher ?: calloc(1, sizeof(*p));
+        if (!p)
+                return error_oom(err);
+        watch_qemu(c);
+        if (p->doubts_all) {
+                free(TAKE(p->published));
+                strlist_deinit(&p->leased);
+                p->doubts_all = false;
+        }
+        r = job_thread(j, "looking for guests", make_sketch, &s, err);
+        if (r >= 0 && !str_eq(p->published, s.text.data ?: ""))
+                r = write_record(j, s.text.len > 0, err);
+        free(p->published);
+        p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
+        if (r >= 0)
+                duty_want(c, &publish_running_duty, s.text.len > 0 ? BUSY_USEC : IDLE_USEC);
+        else if (r != -ECANCELED) /* an outdated record must not answer for this node */
+                (void) job_record_remove(j, RECORD_RUNNING, c->node, NULL, &ignored);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (c->is_stopping || !membership_is_cluster(c->members))
+                return;
+        if (c->running_publisher)
+                c->running_publisher->doubts_all = true;
+        duty_want(c, &publish_running_duty, 0);
+}
+
+const Duty publish_running_duty = {
+        .name = "publish",
+        .id = "running guests",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = publish,
+        .retry_first_usec = 2 * USEC_PER_SEC,
+        .retry_max_usec = IDLE_USEC,
+        .failure = "can't publish the volumes of running guests",
+};

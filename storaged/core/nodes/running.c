@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A record is {"boot", "guests": […]}. It counts only if its node has written it since it was booted or upgraded. */
+#include "core/nodes/running.h"
+
+#include "cluster/membership.h"
+#include "core/job/duty.h"
+#include "core/job/record.h"
+#include "core/nodes/node-call.h"
+#include "wire/guest.h"
+
+static int probe(Job *j, void *node, struct storaged_error *err)
+{
+        const NodeCall call = { .node = node, .method = "GET", .path = { "version" } };
+
+        return job_node_call(j, &call, NULL, err) == -ETIMEDOUT ? DUTY_E_AGAIN : 0;
+}
+
+static const Duty late_duty = {
+        .name = "await",
+        .run = probe,
+        .free_data = free,
+        .retry_first_usec = 100 * USEC_PER_MSEC, /* each probe takes seconds to time out */
+        .retry_max_usec = USEC_PER_SEC,
+};
+
+bool running_is_late(const Core *c, const char *node)
+{
+        return duty_has(c, &late_duty, node);
+}
+
+/* An earlier release leaves our record as it is, but rewrites the node's own without "volume-locks". */
+static bool is_current(const Core *c, const char *node, json_object *record)
+{
+        json_object *own = json_get(c->node_records, node);
+        const char *boot = json_get_string(own, "boot");
+
+        return boot && json_get_bool(own, "volume-locks", false) && str_eq(json_get_string(record, "boot"), boot);
+}
+
+json_object *job_running_stand_in(Job *j, const char *node, int error)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *record = NULL;
+        Core *c = job_get_core(j);
+        char *name;
+
+        /* With any other error its storaged runs, and may be unable to see its guests. */
+        if (error != -ETIMEDOUT && error != -EHOSTDOWN)
+                return NULL;
+        if (job_record_read(j, RECORD_RUNNING, node, &record, &ignored) < 0 || !is_current(c, node, record))
+                return NULL;
+        if (error == -ETIMEDOUT && !running_is_late(c, node) && (name = strdup(node)))
+                (void) duty_add(c, &late_duty, node, name); /* else the next question waits, too */
+        return json_object_get(json_get(record, "guests"));
+}
+
+bool running_has_name(json_object *guests, const char *volume)
+{
+        JSON_EACH (guest, guests)
+                JSON_EACH (need, json_get(guest, "needs"))
+                        if (str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""),
+                                   volid_get_file_name(volume)))
+                                return true;
+        return false;
+}
+
+int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList records = { 0 };
+
+        (void) job_record_list(j, RECORD_RUNNING, &records, &ignored);
+        VEC_EACH (record, &records) {
+                const Member *m = membership_find(job_get_core(j)->members, record->name);
+
+                if (m && m->is_online && !m->is_local && running_has_name(json_get(record->data, "guests"), volume) &&
+                    strlist_adds(ret, m->name) < 0)
+                        return error_oom(err);
+        }
+        return job_check_stop(j, err);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * What a node has last published: the volumes that its running guests use without a lease
+ * (core/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
+ */
+#include "core/job/job.h"
+
+/* Whether the node has let a question time out, and has not answered since. Asking it would only cost time. */
+bool running_is_late(const Core *c, const char *node);
+/*
+ * For a node that has failed to answer with `error`, or is late (-ETIMEDOUT). Returns its guests in the JSON form of
+ * wire/guest.h, as a new reference. NULL: nothing can stand in for the answer.
+ */
+json_object *job_running_stand_in(Job *j, const char *node, int error);
+/* Whether one of these guests uses a volume with that file name, on any storage. */
+bool running_has_name(json_object *guests, const char *volume);
+/* Appends the other online nodes whose records have such a guest. A record that can't be read is left out. */
+int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);
