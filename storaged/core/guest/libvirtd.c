@@ -6,6 +6,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/definitions.h"
 
+#define BRIEF_USEC (2 * USEC_PER_SEC)
 #define URGENT_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (90 * USEC_PER_SEC)
 
@@ -30,16 +31,31 @@ static const Duty silence_duty = {
         .retry_max_usec = 10 * USEC_PER_SEC,
 };
 
-int job_libvirtd_list(Job *j, json_object *args, bool is_urgent, json_object **ret, struct storaged_error *err)
+/* Late is not yet a problem. This finds out whether it hangs. */
+static int await_answer(Job *j, void *data, struct storaged_error *err)
 {
+        (void) data;
+        (void) job_libvirtd_list(j, NULL, LIBVIRTD_URGENT, NULL, err);
+        return job_check_stop(j, err);
+}
+
+static const Duty lateness_duty = { .name = "await", .id = "libvirtd", .run = await_answer };
+
+int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
+                      struct storaged_error *err)
+{
+        static const uint64_t timeouts[] = { BRIEF_USEC, URGENT_USEC, PATIENT_USEC };
         static int down = -ECONNREFUSED, hung = -ETIMEDOUT;
         Core *c = job_get_core(j);
         int r;
 
-        if (is_urgent && duty_has(c, &silence_duty, HUNG))
+        if ((patience != LIBVIRTD_PATIENT && duty_has(c, &silence_duty, HUNG)) ||
+            (patience == LIBVIRTD_BRIEF && duty_is_running(c, &lateness_duty)))
                 return error_set(err, -ETIMEDOUT, "libvirtd does not answer on node '%s'", c->node);
-        r = job_libvirt_within(j, is_urgent ? URGENT_USEC : PATIENT_USEC, "list", args, ret, err);
-        if ((r == down || r == hung) && !duty_has(c, &silence_duty, r == down ? DOWN : HUNG))
+        r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
+        if (r == hung && patience == LIBVIRTD_BRIEF)
+                duty_begin(c, &lateness_duty);
+        else if ((r == down || r == hung) && !duty_has(c, &silence_duty, r == down ? DOWN : HUNG))
                 (void) duty_add(c, &silence_duty, r == down ? DOWN : HUNG,
                                 r == down ? &down : &hung); /* else the next list does */
         return r;
@@ -56,7 +72,7 @@ void problems_of_libvirtd(Problems *list)
         char file[DEFINITION_PATH_SIZE];
 
         if (list->use == PROBLEMS_EXAMINED && definitions_find(c, file)) {
-                int r = job_libvirtd_list(list->job, NULL, true, NULL, &ignored);
+                int r = job_libvirtd_list(list->job, NULL, LIBVIRTD_URGENT, NULL, &ignored);
 
                 is_silent = r == -ECONNREFUSED || r == -ETIMEDOUT;
         }

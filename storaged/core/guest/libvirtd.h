@@ -4,6 +4,13 @@
 #include "core/job/job.h"
 #include "core/problem/problem.h"
 
-/* The operation "list" of storaged-libvirt. `is_urgent`: it gives up soon, and at once if libvirtd is known to hang. */
-int job_libvirtd_list(Job *j, json_object *args, bool is_urgent, json_object **ret, struct storaged_error *err);
+enum libvirtd_patience {
+        LIBVIRTD_BRIEF,  /* the caller may do without the answer; it fails at once if libvirtd is known to be late */
+        LIBVIRTD_URGENT, /* it fails at once if libvirtd is known to hang */
+        LIBVIRTD_PATIENT,
+};
+
+/* The operation "list" of storaged-libvirt. */
+int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
+                      struct storaged_error *err);
 void problems_of_libvirtd(Problems *list);

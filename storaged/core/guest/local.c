@@ -27,8 +27,10 @@
 typedef struct Local {
         const InventoryQuery *query;
         Places places;
-        json_object *scan; /* the answer of storaged-guest */
-        bool is_foreign;   /* the guests are those of another node */
+        json_object *scan;   /* the answer of storaged-guest */
+        bool is_foreign;     /* the guests are those of another node */
+        bool is_hasty;       /* libvirt's files may stand in for a libvirtd that does not answer at once */
+        bool lacks_libvirtd; /* they have */
         Inventory found;
 } Local;
 
@@ -105,6 +107,14 @@ static bool may_skip_domains(const InventoryQuery *q, bool has_definitions, int 
         return !has_definitions && (error == -ENOPKG || error == -ECONNREFUSED);
 }
 
+static enum libvirtd_patience get_patience(const Local *l)
+{
+        if (l->is_hasty)
+                return LIBVIRTD_BRIEF;
+        return l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK ? LIBVIRTD_URGENT
+                                                                                               : LIBVIRTD_PATIENT;
+}
+
 /* Without libvirt's answer, a running guest is still seen as a process, but a stopped one only in its files. */
 static int add_domains(Job *j, Local *l, struct storaged_error *err)
 {
@@ -112,7 +122,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         AUTO(inventory_deinit) Inventory domains = { 0 };
         AUTO_JSON *args = NULL, *answer = NULL;
         char file[DEFINITION_PATH_SIZE] = "";
-        bool is_urgent = l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK, is_needed;
+        bool is_needed;
         int r = 0;
 
         if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
@@ -120,8 +130,9 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         is_needed = definitions_find(c, file);
         if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
-                r = (args = make_args(l)) ? job_libvirtd_list(j, args, is_urgent, &answer, err) : -ENOMEM;
-        if (r < 0 && args && is_needed && l->query->depth == INVENTORY_VISIBLE)
+                r = (args = make_args(l)) ? job_libvirtd_list(j, args, get_patience(l), &answer, err) : -ENOMEM;
+        l->lacks_libvirtd = l->is_hasty && (r == -ETIMEDOUT || r == -ECONNREFUSED);
+        if (r < 0 && args && ((is_needed && l->query->depth == INVENTORY_VISIBLE) || l->lacks_libvirtd))
                 r = job_check_stop(j, err) ?: job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
         if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
@@ -663,25 +674,46 @@ static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
         add_confs,   add_layers,     add_indirect, add_host_disks, add_others,
 };
 
-int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+static int collect(Job *j, Local *l, struct storaged_error *err)
 {
-        AUTO(local_deinit) Local l = { .query = q };
-        bool is_first_part = q->part == INVENTORY_BEFORE_LOCK;
+        const InventoryQuery *q = l->query;
         AUTO_JSON *args = NULL;
-        int r = places_collect(job_get_core(j), q->volid, &l.places);
+        int r = places_collect(job_get_core(j), q->volid, &l->places);
 
         if (r >= 0 && q->depth == INVENTORY_ALL && (q->volid ?: q->storage))
-                r = job_places_ask_plugin(j, q->volid ?: q->storage, &l.places, err);
-        if (r >= 0 && !is_first_part)
-                r = (args = make_args(&l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l.scan, err) : -ENOMEM;
+                r = job_places_ask_plugin(j, q->volid ?: q->storage, &l->places, err);
+        if (r >= 0 && q->part != INVENTORY_BEFORE_LOCK)
+                r = (args = make_args(l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l->scan, err) : -ENOMEM;
         if (r >= 0)
-                r = inventory_add_json(&l.found, json_get(l.scan, "guests"));
+                r = inventory_add_json(&l->found, json_get(l->scan, "guests"));
         for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)
-                r = stages[i](j, &l, err);
+                r = stages[i](j, l, err);
+        return r;
+}
+
+static bool is_needed_by_any(const Inventory *v, const char *volid)
+{
+        INVENTORY_EACH (g, v)
+                if (guest_find_need(g, volid))
+                        return true;
+        return false;
+}
+
+int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid != NULL };
+        int r = collect(j, &l, err);
+
+        /* A slow libvirtd delays only the work on the volumes of this node's guests. */
+        if (l.lacks_libvirtd && r != -ECANCELED && (r < 0 || is_needed_by_any(&l.found, q->volid))) {
+                local_deinit(&l);
+                l = (Local) { .query = q };
+                r = collect(j, &l, err);
+        }
         INVENTORY_EACH (g, &l.found) {
                 if (r >= 0 && !g->node)
                         r = str_printf(&g->node, "%s", job_get_core(j)->node);
-                if (r >= 0 && (!q->volid || is_first_part || guest_find_need(g, q->volid)))
+                if (r >= 0 && (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_need(g, q->volid)))
                         r = inventory_add(ret, g);
         }
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;

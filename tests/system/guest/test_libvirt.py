@@ -309,6 +309,8 @@ class Libvirt(ClusterTest):
         try:
             self.assertIn("is needed by guest web", d.pvesm("free", self.volid, check=False).err)
             d.pvesm("free", d.alloc("pool", 101, size="1M"))
+            d.add_dir("spare")
+            d.pvesm("move", d.alloc("pool", 102, size="1M"), "spare", "--delete", "1")
             wait_until(is_reported, "it is a problem")
         finally:
             libvirtd.process.send_signal(signal.SIGCONT)
