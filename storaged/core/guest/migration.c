@@ -120,6 +120,7 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
 static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO_JSON *rows = NULL;
 
         VEC_EACH (known, &c->proofs)
@@ -129,8 +130,10 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
                 }
         if (!s || !preflight_is_needed(job_get_core(j), s))
                 return 0;
-        /* It also fails for nodes that don't matter here. */
-        if (job_preflight(j, s, false, &rows, err) < 0 && !rows)
+        if (strlist_adds(&nodes, c->source) < 0 || strlist_adds(&nodes, c->target) < 0)
+                return error_oom(err);
+        /* Only a difference counts; check_reachable() has asked the target for the disk itself. */
+        if (job_preflight(j, s, false, &nodes, &rows, err) < 0 && !rows)
                 return err->code;
         memcpy(ret->storage, c->storage, sizeof(ret->storage));
         JSON_EACH (row, rows) {

@@ -309,7 +309,7 @@ static int prove(Job *j, Edit *e, const StorageConfig *s, struct storaged_error 
         if (s->is_disabled || e->is_forced || (e->kind == EDIT_UPDATE && !edit_may_lead_elsewhere(e)) ||
             !preflight_is_needed(e->core, s))
                 return 0;
-        if (job_preflight(j, s, true, &e->proof, &why) >= 0)
+        if (job_preflight(j, s, true, NULL, &e->proof, &why) >= 0)
                 return 0;
         return error_set(err, why.code, "%.400s; nothing was changed. --force skips this check", why.text);
 }

@@ -257,18 +257,23 @@ static void run(Job *j, Preflight *p)
 
 /* --- which nodes */
 
-static int choose_nodes(Preflight *p, const Core *c, const StorageConfig *s)
+static bool takes_part(const StorageConfig *s, const StrList *only, const char *node)
+{
+        return storage_config_is_enabled_on(s, node) && (!only || strlist_has(only, node));
+}
+
+static int choose_nodes(Preflight *p, const Core *c, const StorageConfig *s, const StrList *only)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
         int r = 0;
 
         for (size_t i = 0; i < n; i++)
-                if (storage_config_is_enabled_on(s, members[i].name) && members[i].is_online &&
+                if (takes_part(s, only, members[i].name) && members[i].is_online &&
                     (!p->reference[0] || members[i].is_local))
                         (void) snprintf(p->reference, sizeof(p->reference), "%s", members[i].name);
         for (size_t i = 0; r >= 0 && i < n; i++) {
-                if (!storage_config_is_enabled_on(s, members[i].name) || str_eq(members[i].name, p->reference))
+                if (!takes_part(s, only, members[i].name) || str_eq(members[i].name, p->reference))
                         continue;
                 if (members[i].is_online)
                         r = strlist_adds(&p->others, members[i].name);
@@ -278,7 +283,8 @@ static int choose_nodes(Preflight *p, const Core *c, const StorageConfig *s)
         return r;
 }
 
-int job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret, struct storaged_error *err)
+int job_preflight(Job *j, const StorageConfig *s, bool is_new, const StrList *only, json_object **ret,
+                  struct storaged_error *err)
 {
         AUTO(preflight_deinit) Preflight p = { .verdict = STORAGED_ERROR_INIT };
         const Core *c = job_get_core(j);
@@ -288,7 +294,7 @@ int job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret
         p.is_probed = s->type && s->type->is_probed;
         p.rows = json_object_new_array();
         identity_make_mark(p.mark);
-        if (!p.storage || (is_new && !p.section) || !p.rows || choose_nodes(&p, c, s) < 0)
+        if (!p.storage || (is_new && !p.section) || !p.rows || choose_nodes(&p, c, s, only) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", s->id);
         if (preflight_is_needed(c, s) && p.reference[0])
                 run(j, &p);
@@ -313,7 +319,7 @@ static int call_run(Job *j, void *data, json_object **ret, struct storaged_error
         const StorageConfig *s = config_find(job_get_core(j)->config, call->storage);
 
         (void) ret;
-        return s ? job_preflight(j, s, false, &call->rows, err)
+        return s ? job_preflight(j, s, false, NULL, &call->rows, err)
                  : error_set(err, -ENOENT, "storage '%s' does not exist", call->storage);
 }
 

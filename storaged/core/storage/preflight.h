@@ -14,8 +14,10 @@ bool preflight_is_needed(const Core *c, const StorageConfig *s);
  * *ret: [{"node", "state": "same" / "differs" / "unreachable" / "offline" / "unproved", "kind"?, "id"?, "detail"?,
  * "reason"?}], a new reference, also with an error; it stays NULL if out of memory. Fails if a node reaches another
  * storage or none; the error names the node. `is_new`: storage.cfg does not define it yet, or not like this.
+ * `only`: the nodes to compare; NULL: all.
  */
-int job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret, struct storaged_error *err);
+int job_preflight(Job *j, const StorageConfig *s, bool is_new, const StrList *only, json_object **ret,
+                  struct storaged_error *err);
 
 /* The same as a job of its own, for a storage of storage.cfg. `rows` is borrowed; fn is called once. */
 typedef void (*preflight_fn)(void *userdata, json_object *rows, const struct storaged_error *err);

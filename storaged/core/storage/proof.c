@@ -80,7 +80,7 @@ static int prove_all(Job *j, void *data, struct storaged_error *err)
 
                 if (!is_provable(c, s))
                         continue;
-                r = job_preflight(j, s, false, &rows, err);
+                r = job_preflight(j, s, false, NULL, &rows, err);
                 if (r < 0)
                         log_warning("%s", err->text);
                 if (r != -ECANCELED)

@@ -39,11 +39,14 @@ bool __wrap_preflight_is_needed(const Core *c, const StorageConfig *s)
         return true;
 }
 
-int __wrap_job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret, struct storaged_error *err);
-int __wrap_job_preflight(Job *j, const StorageConfig *s, bool is_new, json_object **ret, struct storaged_error *err)
+int __wrap_job_preflight(Job *j, const StorageConfig *s, bool is_new, const StrList *only, json_object **ret,
+                         struct storaged_error *err);
+int __wrap_job_preflight(Job *j, const StorageConfig *s, bool is_new, const StrList *only, json_object **ret,
+                         struct storaged_error *err)
 {
         JobCall *wait = job_call_new(j, err, "checking");
 
+        assert_null(only);
         if (!wait)
                 return err->code;
         play_reply(job_call_on_reply, wait, "[{\"node\":\"n2\",\"state\":\"offline\",\"reason\":\"it is away\"}]",

@@ -112,10 +112,13 @@ static void prepare(Core *c)
         play_storages(c, SAN);
 }
 
+static StrList only;
+
 static int check_storage(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         json_object *rows = NULL;
-        int r = job_preflight(j, config_find(job_get_core(j)->config, "s1"), is_new, &rows, err);
+        int r = job_preflight(j, config_find(job_get_core(j)->config, "s1"), is_new, only.n > 0 ? &only : NULL, &rows,
+                              err);
 
         (void) ret;
         *(json_object **) data = rows;
@@ -154,6 +157,15 @@ static void same_everywhere(void **state)
         (void) state;
         prepare(&play->core);
         run("n1 write\nn2 look\nn3 look\nn1 remove\n", 0, "n1 same, n2 same, n3 same");
+}
+
+static void other_nodes_are_not_asked(void **state)
+{
+        (void) state;
+        prepare(&play->core);
+        assert_int_equal(strlist_split(&only, "n1,n3", ","), 0);
+        run("n1 write\nn3 look\nn1 remove\n", 0, "n1 same, n3 same");
+        strlist_deinit(&only);
 }
 
 static void new_one_is_activated(void **state)
@@ -251,6 +263,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(same_everywhere, play_setup, play_teardown),
+                cmocka_unit_test_setup_teardown(other_nodes_are_not_asked, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(new_one_is_activated, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(another_id, play_setup, play_teardown),
                 cmocka_unit_test_setup_teardown(mark_not_found, play_setup, play_teardown),
