@@ -12,7 +12,9 @@ static void claim(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *args = json_object_new_object();
-        ClaimOptions options = { .kind = (enum claim_kind) r->route->op, .peer = request_get(r, "target") };
+        ClaimOptions options = { .kind = (enum claim_kind) r->route->op,
+                                 .peer = request_get(r, "target"),
+                                 .if_lapsed = params_get_bool(&r->params, "if-lapsed", false) };
         VolumeCall call = { .storage = request_get(r, "storage"),
                             .volname = request_get_volname(r, &err),
                             .args = args,
@@ -45,6 +47,13 @@ static void list_shared(Request *r)
 }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
+static const ParamSpec release_params[] = {
+        VOLUME_PARAM,
+        { .name = "if-lapsed",
+          .type = PARAM_BOOLEAN,
+          .description = "Only if the node has rebooted since it activated the volume." },
+        { 0 },
+};
 static const ParamSpec handoff_params[] = {
         VOLUME_PARAM,
         { .name = "target",
@@ -66,7 +75,7 @@ static const ParamSpec handoff_params[] = {
           .handler = claim }
 
 const Route claim_routes[] = {
-        ROW("/release", volume_params, CLAIM_RELEASE,
+        ROW("/release", release_params, CLAIM_RELEASE,
             "Deactivates the volume, unless a guest or process on this node needs it."),
         ROW("/handoff", handoff_params, CLAIM_HANDOFF,
             "Prepares a migration, after clearing what earlier ones have left behind."),

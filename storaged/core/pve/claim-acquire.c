@@ -210,6 +210,9 @@ int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error 
                 return c->refusal.code < 0 ? 0 : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (c->options.reclaim && c->is_shared)
                 return acquire(j, c, err);
+        r = c->is_shared && c->refusal.code < 0 ? claim_ask_if_lapsed(j, c, err) : 0;
+        if (r != 0)
+                return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         *err = c->refusal;
         return err->code;
 }

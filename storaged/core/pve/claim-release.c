@@ -5,6 +5,8 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "core/job/record.h"
+#include "core/nodes/node-call.h"
 #include "core/volume/volume-job.h"
 #include "host/guest-process.h"
 
@@ -66,6 +68,55 @@ bool claim_is_activator_running(const Lease *l, const char *here)
                !guest_process_has_ended(process, 0);
 }
 
+/* 1 if the holder has rebooted since it activated the volume, and has now given it up. */
+int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        NodeCall call = { .method = "POST",
+                          .path = { "storage", c->storage, "release" },
+                          .form = { { "volume", c->volid }, { "if-lapsed", "1" } } };
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_read_lease(j, c->volid, &v, err);
+
+        if (r < 0)
+                return r;
+        call.node = v->lease.node;
+        if (str_eq(call.node, c->core->node) ||
+            !lease_has_lapsed(&v->lease, json_get_string(json_get(c->core->node_records, call.node), "boot")))
+                return 0;
+        if (job_node_call(j, &call, NULL, &why) >= 0)
+                return 1;
+        log_info("%s", why.text);
+        return job_check_stop(j, err);
+}
+
+/* A note without leases was written while storaged could not be asked, and may be for any volume. */
+static int check_not_saved(const Claim *c, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = record_list_names(&c->core->paths, RECORD_SAVED_GUEST, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *note = NULL;
+
+                r = record_load_text(&c->core->paths, RECORD_SAVED_GUEST, names.items[i], &note, err);
+                if (r >= 0 && note && (strstr(note, volid_get_file_name(c->volid)) || strstr(note, "{}")))
+                        return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
+                                         c->volid, c->core->node);
+        }
+        return r;
+}
+
+static int check_lapsed(const Claim *c, const Lease *l, struct storaged_error *err)
+{
+        char boot[BOOT_ID_SIZE] = "";
+
+        (void) boot_id_read(boot);
+        if (str_eq(l->node, c->core->node) && lease_has_lapsed(l, boot))
+                return check_not_saved(c, err);
+        return lease_is_held(l) ? lease_refuse(l, err) : 0;
+}
+
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(claim_view_deinit) ClaimView v = { 0 };
@@ -78,6 +129,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         int r = claim_view_open(j, c, &v, err);
 
         (void) ret;
+        if (r >= 0 && c->options.if_lapsed)
+                r = check_lapsed(c, &v.records->lease, err);
         if (r < 0)
                 return r;
         /* The process first: by the time it ends, its guest is running. */
@@ -88,6 +141,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
                 return r;
         user = inventory_find_user(&guests, c->volid, here);
         configured = inventory_find_configured(&v.configs, c->volid, here);
+        if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)
+                configured = NULL; /* as after a stop; but Proxmox VE starts a guest only where its configuration is */
         facts.user = user ? user->id : NULL;
         facts.configured = configured && lease_holds(&v.records->lease, here) ? configured->id : NULL;
         facts.is_migrating = ticket_is_for(&v.records->ticket, &v.records->lease);

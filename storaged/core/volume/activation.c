@@ -132,7 +132,8 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
         struct storaged_error why = STORAGED_ERROR_INIT;
         VolumeRecords *records = v->records;
         const Lease before = records->lease;
-        bool is_inactive;
+        char boot[BOOT_ID_SIZE] = "";
+        bool is_inactive, has_changed;
         int r = 0;
 
         if (step == ACCESS_JOIN)
@@ -141,7 +142,9 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                 lease_take(&records->lease, records->ids[records->home].volid, v->core->node,
                            clock_usec(CLOCK_REALTIME));
         assert(lease_holds(&records->lease, v->core->node));
-        if (note_process(v) || step != ACCESS_GRANT)
+        (void) boot_id_read(boot); /* without it, the lease never lapses */
+        has_changed = lease_set_boot(&records->lease, v->core->node, boot);
+        if (note_process(v) || has_changed || step != ACCESS_GRANT)
                 r = job_store_records(j, records, RECORDS_LEASE, v->lock, err);
         if (r < 0)
                 return r;

@@ -50,7 +50,7 @@ int lease_join(Lease *l, const char *partner)
         if (lease_is_shared(l))
                 return strcmp(l->partner, partner) == 0 ? 0 : -EBUSY;
         set_node(l->partner, partner);
-        l->from[0] = l->partner_client[0] = '\0';
+        l->from[0] = l->partner_client[0] = l->partner_boot[0] = '\0';
         return 0;
 }
 
@@ -64,9 +64,10 @@ bool lease_leave(Lease *l, const char *node)
                         (void) memcpy(l->from, l->node, sizeof(l->from));
                 (void) memcpy(l->node, l->partner, sizeof(l->node));
                 (void) memcpy(l->client, l->partner_client, sizeof(l->client));
+                (void) memcpy(l->boot, l->partner_boot, sizeof(l->boot));
                 l->pid = 0;
         }
-        l->partner[0] = l->partner_client[0] = '\0';
+        l->partner[0] = l->partner_client[0] = l->partner_boot[0] = '\0';
         l->is_split = false;
         return true;
 }
@@ -128,6 +129,21 @@ bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *sta
         l->pid = pid;
         (void) snprintf(l->started, sizeof(l->started), "%s", started);
         return true;
+}
+
+bool lease_set_boot(Lease *l, const char *node, const char *boot)
+{
+        char *mine = str_eq(l->node, node) ? l->boot : l->partner_boot;
+
+        if (!lease_holds(l, node) || str_eq(mine, boot))
+                return false;
+        (void) snprintf(mine, BOOT_ID_SIZE, "%s", boot);
+        return true;
+}
+
+bool lease_has_lapsed(const Lease *l, const char *boot)
+{
+        return lease_is_held(l) && !lease_is_shared(l) && l->boot[0] && boot && *boot && !str_eq(l->boot, boot);
 }
 
 int lease_refuse(const Lease *l, struct storaged_error *err)
@@ -220,6 +236,10 @@ static int lease_from_json(json_object *o, Lease *ret)
                 r = get_client(o, "partner_client", l.partner_client);
         if (r >= 0)
                 r = record_get_text(o, "started", false, l.started, sizeof(l.started));
+        if (r >= 0)
+                r = record_get_text(o, "boot", false, l.boot, sizeof(l.boot));
+        if (r >= 0)
+                r = record_get_text(o, "partner_boot", false, l.partner_boot, sizeof(l.partner_boot));
         if (r < 0)
                 return r;
         l.pid = (uint32_t) json_get_uint(o, "pid", 0);
@@ -315,6 +335,8 @@ static int write_file(const char *path, const char *id, const Lease *l, const Fe
                 r = json_add_uint(o, "pid", l->pid);
         if (r >= 0 && l->pid > 0)
                 r = json_add_string(o, "started", l->started);
+        if (r >= 0)
+                r = json_add_text(o, "boot", l->boot) ?: json_add_text(o, "partner_boot", l->partner_boot);
         if (r >= 0 && l->is_split)
                 r = json_add_bool01(o, "split", true);
         return r < 0 ? r : alias_write(path, ALIAS_BY_NAME, id, o, fence);

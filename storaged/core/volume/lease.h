@@ -12,6 +12,7 @@
 #include <storaged/plugin.h>
 #include <storaged/types.h>
 
+#include "base/boot-id.h"
 #include "base/fence.h"
 #include "base/paths.h"
 #include "base/str.h"
@@ -28,6 +29,7 @@ typedef struct Lease {
         char partner[NODE_NAME_MAX]; /* if shared, the target; else "" */
         /* what node and partner are to the storage: JSON objects from their plugin's `get_client`, or "" */
         char client[STORAGED_CLIENT_MAX], partner_client[STORAGED_CLIENT_MAX];
+        char boot[BOOT_ID_SIZE], partner_boot[BOOT_ID_SIZE]; /* in which each has activated it last; or "" */
         char from[NODE_NAME_MAX];        /* the source of the last migration, until the next one begins; or "" */
         uint64_t since;                  /* seconds since 1970 */
         uint64_t generation;             /* new for each owner that did not get it by a migration */
@@ -68,6 +70,10 @@ const char *lease_get_client(const Lease *l, const char *node);
 bool lease_set_client(Lease *l, const char *node, const char *client);
 /* True: it changed. Only for the holder, not for the target of a migration, whose ticket protects it. */
 bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *started);
+/* True: it changed. */
+bool lease_set_boot(Lease *l, const char *node, const char *boot);
+/* Whether its only holder, which is now in that boot, has rebooted since it activated the volume. NULL: not known. */
+bool lease_has_lapsed(const Lease *l, const char *boot);
 /* Returns -EBUSY; `err` says who holds it and since when. */
 int lease_refuse(const Lease *l, struct storaged_error *err);
 

@@ -90,6 +90,24 @@ static void two_share_and_either_stays(void **state)
         }
 }
 
+static void a_lease_lapses_with_the_boot_of_its_only_holder(void **state)
+{
+        Lease l = LEASE_INIT;
+
+        (void) state;
+        lease_take(&l, "s:v", "n1", 1);
+        assert_false(lease_has_lapsed(&l, "second")); /* an earlier release has written it */
+        assert_true(lease_set_boot(&l, "n1", "first"));
+        assert_false(lease_has_lapsed(&l, "first") || lease_has_lapsed(&l, NULL) || lease_has_lapsed(&l, ""));
+        assert_true(lease_has_lapsed(&l, "second"));
+        assert_int_equal(lease_join(&l, "n2"), 0);
+        assert_true(lease_set_boot(&l, "n2", "other"));
+        assert_false(lease_has_lapsed(&l, "second"));
+        assert_true(lease_leave(&l, "n1"));
+        assert_false(lease_has_lapsed(&l, "other"));
+        assert_true(lease_has_lapsed(&l, "first"));
+}
+
 static void generations_differ(void **state)
 {
         Lease l = LEASE_INIT;
@@ -239,6 +257,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(one_takes_and_leaves),
                 cmocka_unit_test(two_share_and_either_stays),
+                cmocka_unit_test(a_lease_lapses_with_the_boot_of_its_only_holder),
                 cmocka_unit_test(generations_differ),
                 cmocka_unit_test(take_over_needs_all_other_holders_dead),
                 cmocka_unit_test(refusal_names_holder_and_time),
