@@ -147,6 +147,7 @@ static void measure(Job *j, const ThinDisk *was)
         ThinDisk *d;
         uint64_t end;
 
+        find_again(j, was)->has_changed = false;
         if (job_thin_ask(j, &call, "thin-measure", &answer, &err) < 0)
                 log_debug("%s", err.text);
         d = find_again(j, was);
@@ -155,6 +156,7 @@ static void measure(Job *j, const ThinDisk *was)
         end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
         d->fill.end = MAX(d->fill.end, end);
         d->is_measured = true;
+        d->measured_usec = now_usec();
 }
 
 static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error *err)

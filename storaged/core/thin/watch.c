@@ -21,6 +21,7 @@
 #define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
+#define BLIND_SPACING_USEC (500 * USEC_PER_MSEC) /* between measurements of a disk whose guest does not answer */
 #define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
 
 static int by_device(const void *key, const void *item)
@@ -90,7 +91,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
                 d->fill.written += bytes;
                 if (d->fill.above == 0) /* else it is a merge, whose size is known */
                         d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
-                d->is_written = true;
+                d->is_written = d->has_changed = true;
                 c->thin->busy_usec = now;
         }
         if (d->guest && d->is_cached && !(d->guest->is_heard && d->alert[0]))
@@ -141,6 +142,8 @@ static void plan_disk(ThinDisk *d, uint64_t now)
                 thin_look_at(g,
                              MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                   : THIN_POLL_USEC)));
+        if (d->has_changed && d->fill.is_blind && now - d->measured_usec >= BLIND_SPACING_USEC)
+                d->is_measured = false;
         if (d->is_behind || (d->is_written && thin_get_wanted(&d->fill, &d->storage->pace) > 0)) {
                 d->wanted_usec = d->wanted_usec ?: now;
         } else {

@@ -55,6 +55,8 @@ typedef struct ThinDisk {
         uint64_t n_pages;                      /* that its guest had written then, if it is cached */
         uint64_t wanted_usec;                  /* since when it has had to grow; or 0 */
         uint64_t retry_usec;
+        uint64_t measured_usec; /* when its image was last read */
+        bool has_changed;       /* it was written to since */
         bool is_counted, is_measured, is_listed;
         bool is_written;                    /* by its guest, or it may be at any time */
         bool is_drive;                      /* its guest has reported it as one, unlike the target of a mirror */

@@ -23,14 +23,32 @@ static void margin_and_step_follow_the_rate_and_the_delay(void **state)
         assert_int_equal(thin_get_wanted(&f, &pace), 0);
         f.rate = 1000 * MIB;
         assert_int_equal(thin_get_margin(&f, &pace), 1032 * MIB);
-        assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 2032 * MIB);
-        assert_int_equal(thin_get_wanted(&f, &pace), GIB + 1032 * MIB + 2 * f.size);
-        f.size = f.end = 5 * GIB;
-        assert_int_equal(thin_get_wanted(&f, &pace), f.end + 11032 * MIB);
+        assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 1280 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 3584 * MIB);
+        f.size = f.end = 40 * GIB;
+        assert_int_equal(thin_get_wanted(&f, &pace), f.end + (1032 + 15000) * MIB);
         f = (ThinFill) { .size = 8 * GIB, .limit = 1024 * GIB, .end = 8 * GIB, .rate = 125 * MIB };
         assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), f.end + (512 + 2500) * MIB);
         f.size = f.end = 2 * GIB;
         assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), 4 * GIB + 512 * MIB);
+}
+
+static void no_rate_takes_more_than_half_the_data_and_two_steps(void **state)
+{
+        (void) state;
+        for (uint64_t rate = MIB; rate <= 16 * GIB; rate *= 4) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = rate };
+
+                while (f.size < f.limit) {
+                        uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                        assert_true(f.end < f.size);
+                        if (wanted > 0 && wanted < f.limit)
+                                assert_in_range(wanted, f.size + GIB / 2, f.end + f.end / 2 + 2 * GIB);
+                        f.size = wanted ?: f.size;
+                        f.end += 128 * MIB;
+                }
+        }
 }
 
 static void a_burst_causes_one_small_extension(void **state)
@@ -50,7 +68,7 @@ static void a_terabyte_takes_few_segments(void **state)
         unsigned n = 0;
 
         (void) state;
-        for (; n < 100 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
+        for (; n < 30 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
                 f.size = thin_get_wanted(&f, &pace);
         assert_int_equal(f.size, f.limit);
 }
@@ -76,6 +94,16 @@ static void without_an_answer_all_writes_count_as_new(void **state)
         assert_int_equal(thin_get_wanted(&f, &pace), 3 * GIB);
 }
 
+static void rewriting_without_an_answer_takes_no_more_space(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = 8 * MIB, .written = 100 * GIB, .is_blind = true };
+
+        (void) state;
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.is_unreported = true; /* a backup's scratch image is never flushed, so it can't be measured */
+        assert_true(thin_get_wanted(&f, &pace) > f.size);
+}
+
 static void a_hundred_slow_guests_rarely_need_the_groups_lock(void **state)
 {
         const unsigned seconds = 600;
@@ -99,6 +127,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(margin_and_step_follow_the_rate_and_the_delay),
+                cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
+                cmocka_unit_test(rewriting_without_an_answer_takes_no_more_space),
                 cmocka_unit_test(a_burst_causes_one_small_extension),
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
