@@ -76,7 +76,8 @@ def boot(lab, n):
     uml_dir = os.path.join(lab.dir, "uml")  # UML keeps its sockets here; the path must be short
     shutil.rmtree(os.path.join(uml_dir, name(n)), ignore_errors=True)
     os.makedirs(uml_dir, exist_ok=True)
-    argv = ["linux.uml", f"mem={settings.get('memory', MEMORY)}", f"umid={name(n)}", f"uml_dir={uml_dir}/", *_root_arguments(lab, n),
+    argv = [os.path.join(HERE, "uml"), os.path.join(uml_dir, name(n) + ".so"),
+            f"mem={settings.get('memory', MEMORY)}", f"umid={name(n)}", f"uml_dir={uml_dir}/", *_root_arguments(lab, n),
             "init=/lab/stage1", "con=null", "con0=null,fd:1", "ssl=null",
             # A watchdog's reset would otherwise make UML start itself anew in an endless loop.
             "noreboot", *arguments]
