@@ -14,6 +14,7 @@
 #include "common-lvm/disk.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/links.h"
+#include "lvm/places.h"
 #include "lvm/share.h"
 #include "wire/json-rows.h"
 
@@ -32,6 +33,7 @@ const struct storaged_property grow_params[] = {
         { .name = "uuid", .type = STORAGED_PROPERTY_STRING, .description = "The UUID that its device must have." },
         { .name = "for-guest", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use the reserve if necessary." },
         { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The volume is being migrated." },
+        { .name = "outgrown", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Exceed the size of a full image." },
         { .name = "unlocked",
           .type = STORAGED_PROPERTY_BOOLEAN,
           .description = "The caller lacks the storage's lock." },
@@ -99,13 +101,30 @@ static int answer_with(const char *key, uint64_t value, json_object **ret, struc
         return json_add_uint(*ret, key, value) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
 }
 
+/* Internal snapshots and bitmaps have no bound that the header would show, so such an image may always double. */
+static uint64_t measure_limit(const Lvm *l, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        DmDevice device;
+        ImageInfo image;
+        uint64_t full;
+
+        if (places_read_header(l, NULL, name, &image) < 0 || dm_lookup(l->vg, name, &device, &ignored) < 0)
+                return 0;
+        full = lvm_round_up(l, lvm_qcow2_bytes(image.bytes));
+        return image.n_snapshots > 0 || image.has_bitmaps ? 2 * MAX(full, device.bytes) : full;
+}
+
 int grow_measure(Lvm *l, const char *volume, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         uint64_t end = 0;
         int r = l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: thin_end(l, vol.name, &end, err);
 
-        return r < 0 ? r : answer_with("end", end, ret, err);
+        r = r ?: answer_with("end", end, ret, err);
+        if (r == 0 && json_add_uint(*ret, "limit", measure_limit(l, vol.name)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return r;
 }
 
 /* --- extending */
@@ -115,8 +134,13 @@ typedef struct Growth {
         const char *name;
         DmDevice device;
         uint64_t bytes;
-        bool is_for_guest, is_shared, is_unlocked;
+        bool is_for_guest, is_shared, is_unlocked, is_outgrown;
 } Growth;
+
+static uint64_t get_new_size(const Growth *g, const VgLv *lv)
+{
+        return lvm_round_up(g->l, g->is_outgrown ? g->bytes : MIN(g->bytes, thin_limit(g->l, lv)));
+}
 
 static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
 {
@@ -153,7 +177,7 @@ static int extend_at_once(const Growth *g, struct storaged_error *err)
 {
         Lvm *l = g->l;
         const VgLv *lv = find_thin(l, g->name, &g->device);
-        uint64_t bytes = lv ? lvm_round_up(l, MIN(g->bytes, thin_limit(l, lv))) : 0;
+        uint64_t bytes = lv ? get_new_size(g, lv) : 0;
 
         if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
             l->state.free / PLENTY < bytes - g->device.bytes || !has_same_luns(&l->state))
@@ -174,7 +198,7 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         if (!find_thin(l, g->name, &g->device))
                 return error_set(err, -ESTALE, "the device of volume %s:%s on node %s is cut off or outdated",
                                  l->storage, g->name, l->host->node);
-        bytes = lvm_round_up(l, MIN(g->bytes, thin_limit(l, lv)));
+        bytes = get_new_size(g, lv);
         if (is_behind(lv, &g->device)) {
                 if (g->is_unlocked)
                         return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
@@ -216,6 +240,17 @@ static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
                 (void) thin_need(l, name, vg_find(&l->state, name)->bytes + more, &ignored);
 }
 
+/* The guest's manager has enlarged the disk. If this fails, the next extension tries again. */
+static void record_new_size(Lvm *l, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        ImageInfo image;
+
+        if (places_read_header(l, NULL, name, &image) == 0 && image.bytes > layer_get_size(vg_find(&l->state, name)) &&
+            vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0)
+                (void) layer_allow_size(l, name, image.bytes, &ignored);
+}
+
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -225,7 +260,8 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .bytes = strtoull(storaged_config_get(args, "size") ?: "", NULL, 10),
                      .is_for_guest = storaged_config_get_bool(args, "for-guest"),
                      .is_shared = storaged_config_get_bool(args, "shared"),
-                     .is_unlocked = storaged_config_get_bool(args, "unlocked") };
+                     .is_unlocked = storaged_config_get_bool(args, "unlocked"),
+                     .is_outgrown = storaged_config_get_bool(args, "outgrown") };
         int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err)
                         ?: dm_lookup(l->vg, g.name, &g.device, err);
         const uint64_t before = g.device.bytes;
@@ -242,5 +278,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                 r = dm_lookup(l->vg, g.name, &g.device, err);
         if (r == 0 && g.device.bytes > before)
                 extend_commit_target(l, &vol, g.device.bytes - before);
+        if (r == 0 && g.is_outgrown && !g.is_shared)
+                record_new_size(l, g.name);
         return r < 0 ? r : answer_with("size", g.device.bytes, ret, err);
 }

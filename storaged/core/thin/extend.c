@@ -126,7 +126,8 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                              { "uuid", e->call->uuid },
                                              { "unlocked", e->lock ? NULL : "1" },
                                              { "for-guest", e->call->is_for_guest ? "1" : NULL },
-                                             { "shared", e->is_shared ? "1" : NULL } } };
+                                             { "shared", e->is_shared ? "1" : NULL },
+                                             { "outgrown", e->call->is_outgrown ? "1" : NULL } } };
         int r;
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);

@@ -64,7 +64,8 @@ static void assign(ThinDisk *d, ThinGuest *g)
         if (d->guest == g)
                 return;
         d->guest = g;
-        d->fill = (ThinFill) { .size = d->fill.size, .limit = d->fill.limit };
+        d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
+        d->measured_limit = 0;
         d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = false;
         d->alert[0] = '\0';
         if (g)

@@ -37,12 +37,6 @@ static void check_disk(Problems *list, const ThinDisk *d)
                             " MiB: %s",
                             p.storage, d->volname, guest, (d->fill.size - MIN(d->fill.size, d->fill.end)) >> 20,
                             d->failure ?: "LVM does not answer");
-        } else if (d->fill.end > d->fill.size && d->fill.size >= d->fill.limit) {
-                p.code = "THIN_DISK_STUCK";
-                p.severity = SEVERITY_ERROR;
-                p.remedy = "stop the guest, and run `pvesm resize` with the disk's present size";
-                problem_add(list, &p, "thin disk %s:%s of guest %s can't grow, because it was resized without storaged",
-                            p.storage, d->volname, guest);
         } else if (d->guest->failure && d->fill.size < d->fill.limit) {
                 p.code = "THIN_DISK_UNWATCHED";
                 p.remedy = "give storaged access to the guest's monitor, or move the disk to a raw volume";

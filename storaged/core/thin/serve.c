@@ -46,17 +46,18 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
                 *d = (ThinDisk) { .device = device, .storage = s };
                 (void) snprintf(d->uuid, sizeof(d->uuid), "%s", json_get_string(row, "uuid") ?: "");
         }
-        if (d->guest && (size != d->fill.size || limit != d->fill.limit)) {
+        if (d->guest && (size != d->fill.size || limit != d->listed_limit)) {
                 d->fill.is_exact = false;
                 /* Its guest may have been stopped for the resize, whose own writes must not count as the guest's. */
-                if (limit != d->fill.limit)
+                if (limit != d->listed_limit && limit > d->measured_limit)
                         d->is_written = d->is_counted = false;
                 thin_look_at(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
         d->storage = s; /* of several on one group, any will do */
         d->fill.size = size;
-        d->fill.limit = limit;
+        d->listed_limit = limit;
+        thin_update_limit(d);
         d->is_behind = json_get_bool(row, "behind", false);
         d->is_listed = true;
         return 0;
@@ -128,6 +129,7 @@ static ThinCall call_for(const ThinDisk *was)
                             was->volname,
                             was->uuid,
                             .is_for_guest = thin_disk_is_for_guest(was),
+                            .is_outgrown = thin_get_wanted(&was->fill, &s->pace) > was->listed_limit,
                             .has_locks = s->has_locks };
 }
 
@@ -155,6 +157,10 @@ static void measure(Job *j, const ThinDisk *was)
                 return;
         end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
         d->fill.end = MAX(d->fill.end, end);
+        d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
+        if (d->guest && d->measured_limit > d->fill.limit)
+                thin_look_at(d->guest, now_usec());
+        thin_update_limit(d);
         d->is_measured = true;
         d->measured_usec = now_usec();
 }

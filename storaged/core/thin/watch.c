@@ -36,6 +36,14 @@ ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device)
         return w->disks.n ? bsearch(&device, w->disks.items, w->disks.n, sizeof(ThinDisk), by_device) : NULL;
 }
 
+/* A write beyond both limits has failed, for example because a crash has leaked clusters. */
+void thin_update_limit(ThinDisk *d)
+{
+        d->fill.limit = MAX(d->listed_limit, d->measured_limit);
+        if (d->fill.end > d->fill.limit)
+                d->fill.limit = 2 * d->fill.end;
+}
+
 bool thin_note_failure(char **failure, const struct storaged_error *err)
 {
         bool is_new = err && err->code != -ECANCELED && !str_eq(*failure, err->text);
@@ -142,8 +150,11 @@ static void plan_disk(ThinDisk *d, uint64_t now)
                 thin_look_at(g,
                              MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                   : THIN_POLL_USEC)));
-        if (d->has_changed && d->fill.is_blind && now - d->measured_usec >= BLIND_SPACING_USEC)
+        /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
+        if (d->has_changed && (d->fill.is_blind || d->fill.size >= d->fill.limit) &&
+            now - d->measured_usec >= (d->fill.is_blind ? BLIND_SPACING_USEC : SLOW_SPACING_USEC))
                 d->is_measured = false;
+        thin_update_limit(d);
         if (d->is_behind || (d->is_written && thin_get_wanted(&d->fill, &d->storage->pace) > 0)) {
                 d->wanted_usec = d->wanted_usec ?: now;
         } else {

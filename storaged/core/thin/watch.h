@@ -51,6 +51,7 @@ typedef struct ThinDisk {
         char volname[THIN_NAME_MAX], uuid[THIN_NAME_MAX];
         char alert[THIN_NAME_MAX]; /* what its threshold's event calls it; "": none is set */
         ThinFill fill;
+        uint64_t listed_limit, measured_limit; /* its full size by LVM's record, and by the header of its image */
         uint64_t n_reads, n_writes, n_sectors; /* the kernel's counters when they were last read */
         uint64_t n_pages;                      /* that its guest had written then, if it is cached */
         uint64_t wanted_usec;                  /* since when it has had to grow; or 0 */
@@ -83,6 +84,8 @@ typedef struct ThinWatch {
 
 /* --- watch.c */
 ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device);
+/* After a change of what fill.limit is made from. */
+void thin_update_limit(ThinDisk *d);
 /* Its guest would see errors if it grew too late. */
 static inline bool thin_disk_is_unsafe(const ThinDisk *d)
 {

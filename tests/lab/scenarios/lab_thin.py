@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Thin disks grow under real guests on one node: in time, late, after a kill at each step, and in a full group."""
+import json
 import os
 import sys
 
@@ -156,6 +157,27 @@ class Growth(ThinCase):
         again = Filler(self, guest.volume, 80, burst=8)
         again.start(1)
         again.finish()
+
+    def test_a_full_disk_grows_again_when_its_manager_enlarges_it_or_takes_a_snapshot_inside(self):
+        guest = self.filler(132, 1, size="8M")
+        guest.start(1, "-S")
+
+        def write(pattern, start, end):
+            """A write from the monitor fails where a guest's would wait, so it is repeated once there is room."""
+            for mib in range(start, end, 8):
+                line = {"command-line": f'qemu-io virtio0 "write -q -P {pattern} {mib}M 8M"'}
+                guest.qmp("human-monitor-command", **line)
+                wait_until(lambda: self.device_size(1, guest.volume) > guest.highest_offset(), "the disk has room", 60, 0.5)
+                guest.qmp("human-monitor-command", **line)
+        write(1, 0, 8)
+        guest.qmp("blockdev-snapshot-internal-sync", device="virtio0", name="inside")
+        write(2, 0, 8)
+        guest.qmp("blockdev-snapshot-delete-internal-sync", device="virtio0", name="inside")
+        guest.qmp("block_resize", device="virtio0", size=64 * MIB)
+        write(2, 8, 64)
+        guest.end()
+        self.run_on(1, f"qemu-io -f qcow2 -c 'read -P 2 0 64M' {guest.disk}")
+        self.assertEqual([row["size"] for row in json.loads(self.run_on(1, "pvesm list ibm --vmid 132 --output-format json"))], [64 * MIB])
 
 
 if __name__ == "__main__":
