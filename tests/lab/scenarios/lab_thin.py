@@ -109,6 +109,7 @@ class Growth(ThinCase):
 
         libvirt.up(self.lab)
         self.refused(1, "virsh create " + guest.domain("error_policy='report'"), "remove that attribute")
+        self.refused(1, f"sed -i \"s/type='qcow2'/type='raw'/\" {guest.domain()} && virsh create {guest.domain()}", "set type='qcow2'")
         self.run_on(1, "virsh create --paused " + guest.domain("error_policy='stop'"))
         plugged = self.filler(113, 1)
         self.addCleanup(self.run_on, 1, f"virsh destroy {guest.name}")
