@@ -210,7 +210,7 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                 r = layout_image_path(fs, vol->vmid, file, snap_rel, err);
         if (r < 0)
                 return r;
-        if (c->n + 1 >= CHAIN_MAX)
+        if (c->n >= CHAIN_NEW_MAX)
                 return error_set(err, -EMLINK, "volume \"%s\" has %zu snapshots, which is the limit; delete some",
                                  vol->volname, c->n);
         r = make_overlay(fs, rel, file, c->bytes, &tmp, err);

@@ -6,6 +6,8 @@
 #include "common/open-files.h"
 
 #define CHAIN_MAX 256
+/* No snapshot is added to so many: libvirt opens 200 layers, and a clone's template is one of them. */
+#define CHAIN_NEW_MAX 198
 
 typedef struct LiveImage {
         char name[NAME_MAX + 1]; /* a snapshot's, or STORAGED_CHAIN_TOP */

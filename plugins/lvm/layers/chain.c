@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "base/blockdev.h"
+#include "common/chain-step.h"
 #include "common/qemu-img.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/links.h"
@@ -144,9 +145,9 @@ static int prepare_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *name, c
                            struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
-        int r = all->n < LINKS_MAX ? lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err)
-                                   : error_set(err, -EMLINK, "volume %s:%s has %d snapshots; delete some first",
-                                               l->storage, vol->name, LINKS_MAX);
+        int r = all->n < CHAIN_NEW_MAX ? lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err)
+                                       : error_set(err, -EMLINK, "volume %s:%s has %zu snapshots; delete some first",
+                                                   l->storage, vol->name, all->n);
         uint64_t bytes = 0;
 
         if (r == 0)

@@ -487,5 +487,18 @@ class Dir(DaemonTest):
         self.assertEqual(os.listdir(point), [])
 
 
+class LongChain(DaemonTest):
+    def test_no_chain_gets_longer_than_libvirt_can_open(self):
+        self.d.add_dir("st", snapshot_as_volume_chain=1)
+        volume = self.d.alloc("st", format="qcow2")
+        folder, name = os.path.split(self.d.path(volume))
+        below = []
+        for file in *(f"snap-s{i}-{name}" for i in range(197)), name:
+            run("qemu-img", "create", "-u", "-f", "qcow2", *below, f"{folder}/{file}", "1M")
+            below = ["-F", "qcow2", "-b", file]
+        self.d.pvesm("snapshot", "add", volume, "last")
+        self.assertIn("has 198 snapshots", self.d.pvesm("snapshot", "add", volume, "more", check=False).err)
+
+
 if __name__ == "__main__":
     main()
