@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common-file/chain-bitmaps.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -98,6 +99,7 @@ static int resize_with_qemu(FileStore *fs, STORAGED_VOL, const char *rel, uint64
 {
         static const char *const options[] = { NULL, "--preallocation=metadata", "--preallocation=falloc",
                                                "--preallocation=full" };
+        AUTO(chain_deinit) Chain chain = { 0 };
         AUTO(freep) char *graph = NULL;
         char size[24];
         const char *argv[7] = { "qemu-img", "resize", "-q" };
@@ -105,11 +107,17 @@ static int resize_with_qemu(FileStore *fs, STORAGED_VOL, const char *rel, uint64
         size_t n = 3;
         int r = graph_open_chain(fs, vol, rel, STORAGED_FORMAT_QCOW2, &graph, err);
 
+        if (r == 0)
+                r = file_drop_bitmaps(fs, vol, rel, BITMAPS_BROKEN, err);
         if (r < 0)
                 return r;
         r = image_read(fs->data, rel, STORAGED_FORMAT_QCOW2, &info);
         if (r < 0)
                 return store_fail(fs, err, r, "read", rel);
+        if (info.backing[0] && !info.has_bitmaps) /* then those of its snapshots would answer for it */
+                r = chain_read(fs, vol, &chain, err) ?: chain_drop_bitmaps(fs, vol, &chain, err);
+        if (r < 0)
+                return r;
         /* overlays can't be preallocated: unwritten clusters are read from the backing file */
         if (options[fs->preallocation] && !info.backing[0])
                 argv[n++] = options[fs->preallocation];

@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common-file/chain-bitmaps.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -119,6 +120,7 @@ int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct 
                 link->bytes = info.bytes;
                 link->ctime_ns = attr.ctime_ns;
                 c.used_bytes += attr.used_bytes;
+                c.has_old_bitmaps |= info.has_bitmaps;
                 c.has_inner |= info.n_snapshots > 0;
                 c.is_encrypted |= info.is_encrypted;
                 c.has_data_file |= info.has_data_file;
@@ -196,7 +198,7 @@ static int swap_by_renames(FileStore *fs, const char *rel, const char *snap_rel,
         return store_fault(fs, "snapshot.done", err);
 }
 
-int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
+static int add_overlay(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
 {
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
         char rel[TREE_PATH_MAX], snap_rel[TREE_PATH_MAX], file[TREE_NAME_MAX];
@@ -214,6 +216,9 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                 return error_set(err, -EMLINK, "volume \"%s\" has %zu snapshots, which is the limit; delete some",
                                  vol->volname, c->n);
         r = make_overlay(fs, rel, file, c->bytes, &tmp, err);
+        if (r == 0) /* bitmaps that are only in snapshots were left there by an earlier release */
+                r = c->has_bitmaps ? file_copy_bitmaps(fs, vol, rel, tmp.rel, err)
+                                   : chain_drop_bitmaps(fs, vol, c, err);
         if (r == 0)
                 r = store_fault(fs, "snapshot.created", err);
         if (r == 0)
@@ -237,6 +242,21 @@ int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
         }
         tmp.tree = NULL;
         return store_fault(fs, "snapshot.done", err);
+}
+
+int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char rel[TREE_PATH_MAX];
+        int r = add_overlay(fs, vol, c, snap, err);
+
+        /*
+         * The overlay has all that the bitmaps had, and libvirt can't delete a checkpoint from a read-only layer. But
+         * if older layers have parts of them, libvirt needs them in each layer in between.
+         */
+        if (r == 0 && c->has_bitmaps && !c->has_old_bitmaps && chain_path(fs, vol, snap, rel, &ignored) == 0)
+                (void) file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, &ignored);
+        return r;
 }
 
 /* Index of the snapshot in the chain, or -ENOENT. */
@@ -278,12 +298,16 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
         r = store_fault(fs, "rollback.created", err);
         if (r == 0)
                 r = store_may_commit(fs, err);
+        if (r == 0)
+                r = chain_drop_bitmaps(fs, vol, c, err);
         if (r < 0)
                 return r;
         r = store_replace(fs, tmp.rel, rel);
         if (r < 0)
                 return store_fail(fs, err, r, "put the new overlay in place of", rel);
         tmp.tree = NULL;
+        if (c->has_bitmaps || c->has_old_bitmaps)
+                file_warn_of_lost_bitmaps(fs, vol, "rollback");
         return store_fault(fs, "rollback.done", err);
 }
 
@@ -301,7 +325,8 @@ static int run_merge(FileStore *fs, const char *const argv[], const char *action
 }
 
 /* Deletes the oldest snapshot: commits the changes of the next newer file to it, then renames it to that file. */
-static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_rel, struct storaged_error *err)
+static int merge_oldest(FileStore *fs, STORAGED_VOL, const char *snap_rel, const char *child_rel,
+                        struct storaged_error *err)
 {
         char base[TREE_PATH_MAX], child[TREE_PATH_MAX];
         int r = store_absolute(fs, snap_rel, base, err);
@@ -311,10 +336,14 @@ static int merge_oldest(FileStore *fs, const char *snap_rel, const char *child_r
         if (r == 0)
                 r = store_may_commit(fs, err);
         if (r == 0)
+                r = file_drop_bitmaps(fs, vol, snap_rel, BITMAPS_BROKEN, err);
+        if (r == 0)
                 r = run_merge(fs,
                               (const char *const[]) { "qemu-img", "commit", "-p", "-d", "-f", "qcow2", "-b", base,
                                                       child, NULL },
                               "merge into its snapshot", child_rel, err);
+        if (r == 0)
+                r = file_copy_bitmaps(fs, vol, child_rel, snap_rel, err);
         if (r == 0)
                 r = store_fault(fs, "delete-snapshot.merged", err);
         if (r == 0) /* again: the merge may have taken hours */
@@ -475,7 +504,7 @@ int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, 
         if (r < 0)
                 return r;
         if (at + 1 == c->n)
-                r = merge_oldest(fs, rel, child_rel, err);
+                r = merge_oldest(fs, vol, rel, child_rel, err);
         else
                 r = merge_upwards(fs, rel, child_rel, c->links[at + 1].file, err);
         return r < 0 ? r : store_fault(fs, "delete-snapshot.done", err);

@@ -16,13 +16,14 @@ typedef struct Chain {
         uint64_t bytes;   /* of the image itself */
         ChainLink *links; /* newest first */
         size_t n;
-        uint32_t n_internal; /* snapshots inside the image */
-        uint64_t used_bytes; /* by the files of the snapshots */
-        bool has_inner;      /* one of those files has snapshots inside it */
-        bool is_encrypted;   /* the image, or one of those files */
-        bool has_data_file;  /* likewise */
-        bool has_bitmaps;    /* the image itself */
-        bool is_broken;      /* a file of the chain is missing or unreadable */
+        uint32_t n_internal;  /* snapshots inside the image */
+        uint64_t used_bytes;  /* by the files of the snapshots */
+        bool has_inner;       /* one of those files has snapshots inside it */
+        bool is_encrypted;    /* the image, or one of those files */
+        bool has_data_file;   /* likewise */
+        bool has_bitmaps;     /* the image itself */
+        bool has_old_bitmaps; /* one of those files */
+        bool is_broken;       /* a file of the chain is missing or unreadable */
 } Chain;
 
 void chain_deinit(Chain *c);

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common-file/chain-bitmaps.h"
 #include "common-file/chain.h"
 #include "common-file/graph.h"
 #include "common-file/holders.h"
@@ -183,6 +184,8 @@ int filestore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGE
                         r = holders_refuse_busy(fs, vol, rel, err);
                 if (r == 0)
                         r = store_may_commit(fs, err);
+                if (r == 0 && strcmp(vol->format, "qcow2") == 0) /* they would clash with those of its clones */
+                        r = file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, err);
                 if (r < 0)
                         return r;
                 r = fs->control->ops->rename(fs->control, rel, base_rel, TREE_NO_REPLACE);

@@ -36,19 +36,28 @@ static void pass_progress(void *userdata, const char *line)
 int qemu_img_run(const ImageDir *dir, const char *const *argv, const char *action, const char *rel,
                  struct storaged_error *err)
 {
+        return qemu_img_ask(dir, argv, action, rel, NULL, err);
+}
+
+int qemu_img_ask(const ImageDir *dir, const char *const *argv, const char *action, const char *rel, char **ret,
+                 struct storaged_error *err)
+{
         struct storaged_proc proc = {
                 .size = sizeof(proc),
                 .argv = argv,
                 .stdin_fd = -1,
                 .stdout_fd = -1,
-                .progress = pass_progress,
+                .progress = ret ? NULL : pass_progress,
                 .userdata = (void *) dir->host,
         };
         struct storaged_proc_result result = { .size = sizeof(result) };
         const char *last = result.last_error;
         int code = -EIO, r = dir->host->proc_run(dir->host->handle, &proc, &result, err);
 
-        free(result.out);
+        if (ret && r >= 0 && result.status == 0)
+                *ret = result.out;
+        else
+                free(result.out);
         if (r < 0 || result.status == 0)
                 return r;
         for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)

@@ -14,3 +14,6 @@ typedef struct ImageDir {
  * Returns -ENOSPC, -EBUSY (image in use), -EOPNOTSUPP, … or -EIO. With "-p" in argv it reports progress.
  */
 int qemu_img_run(const ImageDir *dir, const char *const *argv, const char *action, const char *rel, STORAGED_ERR);
+/* The same; *ret gets its output, which the caller frees. */
+int qemu_img_ask(const ImageDir *dir, const char *const *argv, const char *action, const char *rel, char **ret,
+                 STORAGED_ERR);

@@ -161,7 +161,9 @@ static int resize_qcow2(Lvm *l, const char *name, const Links *all, uint64_t byt
                 return r;
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         (void) snprintf(size, sizeof(size), "%llu", (unsigned long long) bytes);
-        r = chain_hold(l, name, all, &hold, err);
+        r = chain_hold(l, name, all, &hold, err) ?: layer_drop_bitmaps(l, name, BITMAPS_BROKEN, err);
+        if (r == 0 && !layer_has_bitmaps(l, name))
+                r = chain_drop_old_bitmaps(l, all, err);
         if (r == 0)
                 r = qemu_img_run(&l->dir,
                                  (const char *const[]) { "qemu-img", "resize", "-q", "-f", "qcow2", path, size, NULL },

@@ -339,7 +339,7 @@ static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_cha
                 return spec->step == STORAGED_CHAIN_DROP ? drop_top(l, vol, all, err)
                                                          : resize_top(l, vol, all, spec->bytes, err);
         if (spec->step == STORAGED_CHAIN_ADD)
-                return chain_add_overlay(l, vol, all, spec->image, err);
+                return chain_add_overlay(l, vol, all, spec->image, true, err);
         if (spec->step == STORAGED_CHAIN_DROP)
                 return replace_drop(l, vol, lv, err);
         if (spec->step == STORAGED_CHAIN_REPLACE)

@@ -141,24 +141,21 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged
 
 /* --- operations */
 
-static int prepare_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *name, const char *backing,
+/* The running QEMU has the bitmaps of a live volume, and its manager carries them over. */
+static int prepare_overlay(Lvm *l, STORAGED_VOL, const char *name, const char *backing, bool is_live,
                            struct storaged_error *err)
 {
-        enum LvmHold hold = LVM_NOT_HELD;
-        int r = all->n < CHAIN_NEW_MAX ? lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err)
-                                       : error_set(err, -EMLINK, "volume %s:%s has %zu snapshots; delete some first",
-                                                   l->storage, vol->name, all->n);
         uint64_t bytes = 0;
+        int r = lvm_qcow2_size(l, vol->name, &bytes, err);
 
-        if (r == 0)
-                r = lvm_qcow2_size(l, vol->name, &bytes, err);
-        lvm_let_go(l, vol->name, hold);
         if (r == 0)
                 r = layer_is_thin(l, vol->name) ? thin_make(l, name, vol->vmid, bytes, vol->name, l->thin_step, err)
                                                 : unfinished_make(l, name, vol->vmid, bytes, vol->name, err);
         if (r < 0)
                 return r;
         r = template_pass_on(l, vol->name, name, err) ?: layer_format(l, name, backing, bytes, err);
+        if (r == 0 && !is_live)
+                r = layer_copy_bitmaps(l, vol->name, name, err);
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "deactivate a volume", err, "lvchange -y -an %s/%s", l->vg, name);
         if (r == 0)
@@ -212,8 +209,9 @@ static int clear_way(Lvm *l, STORAGED_VOL, const char *fresh, struct storaged_er
                          l->storage, vol->name, l->vg, fresh);
 }
 
-int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct storaged_error *err)
+int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool is_live, struct storaged_error *err)
 {
+        enum LvmHold hold = LVM_NOT_HELD;
         char lv[LVM_NAME_MAX], fresh[LVM_NAME_MAX];
         struct timespec now;
         int r = lvm_snapshot_name(vol, snap, lv, err);
@@ -223,12 +221,16 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct
         if (vg_find(&l->state, lv))
                 return error_set_param(err, -EEXIST, "snapshot", "volume %s:%s already has a snapshot \"%s\"",
                                        l->storage, vol->name, snap);
+        if (all->n >= CHAIN_NEW_MAX)
+                return error_set(err, -EMLINK, "volume %s:%s has %zu snapshots; delete some first", l->storage,
+                                 vol->name, all->n);
         if (all->has_inner && layer_is_thin(l, vol->name))
                 return links_refuse_inner(l, vol->name, err);
         (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", vol->name);
-        r = clear_way(l, vol, fresh, err);
+        r = clear_way(l, vol, fresh, err) ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
-                r = prepare_overlay(l, vol, all, fresh, lv, err);
+                r = prepare_overlay(l, vol, fresh, lv, is_live, err);
+        lvm_let_go(l, vol->name, hold);
         if (r == 0)
                 r = lvm_before(l, "snapshot.prepared", err);
         if (r < 0)
@@ -254,14 +256,27 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, struct
         return r;
 }
 
-static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
+int chain_drop_old_bitmaps(Lvm *l, const Links *all, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && all->has_old_bitmaps && i < all->n; i++)
+                r = layer_drop_bitmaps(l, all->links[i].lv, BITMAPS_ALL, err);
+        return r;
+}
+
+/* A bitmap that stays in the snapshot would answer for the volume as soon as the overlay has lost its own. */
+static int settle_snapshot(Lvm *l, STORAGED_VOL, const char *snap, bool drops_bitmaps, struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
         char lv[LVM_NAME_MAX];
         int r = lvm_snapshot_name(vol, snap, lv, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         r = r ?: lvm_hold(l, lv, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
-        if (r == 0 && lvm_refuse_open(l, lv, NULL) == 0)
+        r = r ?: lvm_refuse_open(l, lv, err);
+        if (r == 0 && drops_bitmaps)
+                r = layer_drop_bitmaps(l, lv, BITMAPS_ALL, err);
+        if (r == 0 && layer_is_thin(l, lv))
                 layer_trim(l, lv, 0);
         lvm_let_go(l, lv, hold);
         return r;
@@ -273,9 +288,9 @@ int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_err
         int r = chain_begin(self, vol, false, &all, err);
         bool is_thin = layer_is_thin(self, vol->name);
 
-        r = r ?: chain_add_overlay(self, vol, all, snap, err);
-        if (r == 0 && is_thin)
-                (void) trim_snapshot(self, vol, snap, NULL); /* else the next activation does it */
+        r = r ?: chain_add_overlay(self, vol, all, snap, false, err);
+        if (r == 0 && (is_thin || all->has_bitmaps)) /* if it fails, the next activation trims it */
+                (void) settle_snapshot(self, vol, snap, all->has_bitmaps && !all->has_old_bitmaps, NULL);
         return r;
 }
 
@@ -337,6 +352,22 @@ int lvm_check_rollback(void *self, STORAGED_VOL, const char *snap, struct storag
         return begin_rollback(self, vol, snap, &all, &k, err);
 }
 
+/* A bitmap in a snapshot would look valid, although it knows nothing of the rollback. */
+static int end_bitmaps(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
+{
+        AUTO(chain_let_go) ChainHold hold = { 0 };
+        int r;
+
+        if (!all->has_bitmaps && !all->has_old_bitmaps)
+                return 0;
+        r = chain_hold(l, vol->name, all, &hold, err);
+        if (r < 0)
+                return r;
+        r = chain_drop_old_bitmaps(l, all, err) ?: layer_drop_bitmaps(l, vol->name, BITMAPS_ALL, err);
+        bitmaps_warn_of_end(&l->dir, vol->volname, "rollback");
+        return r;
+}
+
 int lvm_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -344,6 +375,7 @@ int lvm_rollback(void *self, STORAGED_VOL, const char *snap, struct storaged_err
         const Link *k = NULL;
         int r = begin_rollback(l, vol, snap, &all, &k, err);
 
+        r = r ?: end_bitmaps(l, vol, all, err);
         if (r == 0 && layer_is_thin(l, vol->name))
                 r = layer_change(l, vol->name, err, "--addtag " ROLLBACK_TAG " --addtag " ROLLBACK_TO_TAG "%s", k->lv);
         else if (r == 0)

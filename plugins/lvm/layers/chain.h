@@ -24,7 +24,9 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, STORAGED_ERR);
 /* Whether a snapshot of that volume can have this name; `buf` gets the snapshot's name. */
 bool chain_is_snapshot_of(const char *lv, const char *volume, char buf[static LVM_NAME_MAX]);
 /* Makes the volume's LV the snapshot. The new overlay has the volume's name, and is not active. */
-int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, STORAGED_ERR);
+int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool is_live, STORAGED_ERR);
+/* Removes the bitmaps of the snapshots, which the caller holds. Once the volume has none, they would answer for it. */
+int chain_drop_old_bitmaps(Lvm *l, const Links *all, STORAGED_ERR);
 
 /* Finishes snapshots and rollbacks that were interrupted by a crash. */
 int chain_repair(Lvm *l, STORAGED_ERR);

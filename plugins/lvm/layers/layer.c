@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/str.h"
+#include "lvm/places.h"
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -139,4 +140,32 @@ int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *
         lvm_unlock(l);
         r = qemu_img_run(&l->dir, argv, action, name, err);
         return after_change(l, lvm_lock(l, err), err) ?: r;
+}
+
+/* --- its bitmaps */
+
+#define IMAGE_NAME_MAX (2 * LVM_NAME_MAX + sizeof(THIN_IMAGE_ALONE))
+
+bool layer_has_bitmaps(const Lvm *l, const char *name)
+{
+        ImageInfo image;
+
+        return places_read_header(l, NULL, name, &image) == 0 && image.has_bitmaps && !image.has_data_file;
+}
+
+int layer_drop_bitmaps(Lvm *l, const char *name, enum bitmaps_choice which, struct storaged_error *err)
+{
+        char image[IMAGE_NAME_MAX];
+
+        (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, name);
+        return layer_has_bitmaps(l, name) ? bitmaps_drop(&l->dir, image, which, name, err) : 0;
+}
+
+int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, struct storaged_error *err)
+{
+        char source[IMAGE_NAME_MAX], target[IMAGE_NAME_MAX];
+
+        (void) snprintf(source, sizeof(source), THIN_IMAGE_ALONE, l->vg, from);
+        (void) snprintf(target, sizeof(target), THIN_IMAGE_ALONE, l->vg, to);
+        return layer_has_bitmaps(l, from) ? bitmaps_copy(&l->dir, source, target, from, err) : 0;
 }

@@ -2,6 +2,7 @@
 #pragma once
 /* One LV of a qcow2 volume: its own, or a snapshot's. Functions that change the group refresh l->state. */
 #include "common-lvm/unfinished.h"
+#include "common/bitmaps.h"
 #include "lvm/thin.h"
 
 #define LAYER_OPTIONS "cluster_size=128k,extended_l2=on"
@@ -33,3 +34,7 @@ int layer_set_backing(Lvm *l, const char *name, const char *backing, STORAGED_ER
 uint64_t layer_get_rate(const Lvm *l);
 /* Runs a qemu-img that may take hours, if possible without the storage's lock. */
 int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *name, STORAGED_ERR);
+/* common/bitmaps.h for active LVs. One whose header shows no bitmaps costs no process. */
+bool layer_has_bitmaps(const Lvm *l, const char *name);
+int layer_drop_bitmaps(Lvm *l, const char *name, enum bitmaps_choice which, STORAGED_ERR);
+int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, STORAGED_ERR);

@@ -65,6 +65,7 @@ static bool read_on(Lvm *l, const Places *places, const char *lv, Links *all, ch
         ImageInfo info = { 0 };
         int r = read_header(l, places, lv, &info, &why);
 
+        *(links_of(all, lv) ? &all->has_old_bitmaps : &all->has_bitmaps) |= r == 0 && info.has_bitmaps;
         if (r == -EBADMSG)
                 complain(all, "%s/%s has no valid qcow2 image", l->vg, lv);
         else if (r < 0)

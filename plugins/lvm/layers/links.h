@@ -24,6 +24,8 @@ typedef struct Links {
         char on[LVM_NAME_MAX];   /* the LV of the volume's own backing file */
         uint64_t bytes;          /* the virtual size of the volume; 0: its header is not sound */
         bool has_inner;          /* the volume has snapshots inside its image */
+        bool has_bitmaps;        /* the volume itself */
+        bool has_old_bitmaps;    /* one of its snapshots */
         char base[LVM_NAME_MAX]; /* the template that the oldest images are based on; or "" */
         char why[400];           /* why the chain is unknown; or "" */
 } Links;

@@ -124,7 +124,9 @@ static int commit(const Merge *m, const char *child, struct storaged_error *err)
         int r = lvm_refuse_open(m->l, child, err);
 
         r = r ?: allow_size_of(m, child, err);
+        r = r ?: layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err);
         r = r ?: copy_with_room(m, run_commit, child, m->snapshot->lv, err);
+        r = r ?: layer_copy_bitmaps(m->l, child, m->snapshot->lv, err);
         r = r ?: replace_layer(m->l, m->vol, child, m->snapshot->lv, err);
         if (r == 0)
                 trim(m, child);

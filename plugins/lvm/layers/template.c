@@ -121,6 +121,7 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
         (void) snprintf(base, sizeof(base), "base-%.124s", vol->name + strlen("vm-"));
         r = check_source(l, vol, base, err);
         r = r ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        r = r ?: layer_drop_bitmaps(l, vol->name, BITMAPS_ALL, err); /* they would clash with those of its clones */
         r = r ?: thin_trim(l, vol->name, 0, err);
         lvm_let_go(l, vol->name, hold);
         r = r ?: lvm_forget(l, base, err);

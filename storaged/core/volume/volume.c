@@ -182,6 +182,14 @@ void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total)
                 task_progress(j->task, done, total);
 }
 
+static void on_log(void *userdata, int level, const char *text)
+{
+        VolumeJob *j = userdata;
+
+        if (j->task && level == STORAGED_LOG_WARNING && volume_op_has(j->op, OP_WRITES))
+                task_log(j->task, "WARN: %s", text);
+}
+
 /* A worker asks before it commits: if the lock expired while it was stopped, it must not. */
 int volume_job_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
 {
@@ -229,6 +237,7 @@ static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct stor
                              .done = done,
                              .progress = volume_job_on_progress,
                              .ask = volume_job_on_ask,
+                             .log = on_log,
                              .limit = j->limit,
                              .userdata = j };
         int fd, r;

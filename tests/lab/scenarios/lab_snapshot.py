@@ -263,6 +263,22 @@ class Stopped(SnapshotCase):
         guest.volumes = [guest.volume.replace("disk-0", "disk-1")]
         self.refused(1, f"virsh start {guest.name}", "does not match its snapshots or template")
 
+    def test_dirty_bitmaps_stay_in_the_layer_that_is_written(self):
+        volume = self.alloc(1, 950, "1G")
+        disk = "/dev/" + volume.replace(":", "/")
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
+
+        def after(*commands):
+            script = "; ".join((f"V={volume}; pvesm activate $V", *commands, f"pvesm activate $V; qemu-img info {disk}"))
+            return "nightly" in self.run_on(1, script)
+        add, write = f"qemu-img bitmap --add {disk} nightly", f"qemu-io -c 'write 0 8M' {disk}"
+        self.assertTrue(after(write, add, "pvesm snapshot add $V first"))
+        self.assertEqual(self.run_on(1, f"qemu-img info --backing-chain {disk}").count("name: nightly"), 1)
+        self.assertFalse(after("pvesm snapshot rollback $V first"))
+        self.assertNotIn("nightly", self.run_on(1, f"qemu-img info --backing-chain {disk}"))
+        self.assertTrue(after(add, "pvesm snapshot remove $V first"))
+        self.assertFalse(after(f"qemu-io -c 'write 0 1M' -c 'sigraise 9' {disk} || true", "pvesm resize $V 2G"))
+
     def test_internal_snapshots_are_neither_hidden_nor_lost(self):
         volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
         self.run_on(1, f"pvesm snapshot add {volume} s1; pvesm activate {volume}; qemu-img snapshot -c inner {disk}")

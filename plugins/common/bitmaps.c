@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common/bitmaps.h"
+
+#include <errno.h>
+
+#include "base/str.h"
+#include "wire/json-rows.h"
+
+/* *ret is a new reference to [{"name", "granularity", "flags"}], or NULL if there are none. */
+static int list(const ImageDir *dir, const char *image, const char *rel, json_object **ret, struct storaged_error *err)
+{
+        const char *const argv[] = { "qemu-img", "info", "--output=json", image, NULL };
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *info = NULL;
+        int r = qemu_img_ask(dir, argv, "list the bitmaps of", rel, &text, err);
+
+        if (r < 0)
+                return r;
+        info = json_tokener_parse(text ?: "");
+        if (!info)
+                return error_set(err, -EIO, "the answer is invalid");
+        *ret = json_object_get(json_get(json_get(json_get(info, "format-specific"), "data"), "bitmaps"));
+        return 0;
+}
+
+static bool has_flag(json_object *bitmap, const char *flag)
+{
+        JSON_EACH (one, json_get(bitmap, "flags"))
+                if (str_eq(json_object_get_string(one), flag))
+                        return true;
+        return false;
+}
+
+int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel,
+                 struct storaged_error *err)
+{
+        AUTO_JSON *bitmaps = NULL;
+        int r = list(dir, image, rel, &bitmaps, err);
+
+        JSON_EACH (bitmap, bitmaps) {
+                const char *const argv[] = { "qemu-img", "bitmap", "--remove",
+                                             "--",       image,    json_get_string(bitmap, "name"),
+                                             NULL };
+
+                if (r >= 0 && (which == BITMAPS_ALL || has_flag(bitmap, "in-use")))
+                        r = qemu_img_run(dir, argv, "remove a bitmap of", rel, err);
+        }
+        return r;
+}
+
+static int copy_one(const ImageDir *dir, json_object *bitmap, bool is_new, const char *from, const char *to,
+                    const char *rel, struct storaged_error *err)
+{
+        const char *name = json_get_string(bitmap, "name"), *argv[16] = { "qemu-img", "bitmap" };
+        size_t n = 2;
+
+        if (is_new) {
+                argv[n++] = "--add";
+                argv[n++] = "-g";
+                argv[n++] = json_object_get_string(json_get(bitmap, "granularity"));
+        }
+        argv[n++] = has_flag(bitmap, "auto") ? "--enable" : "--disable";
+        argv[n++] = "--merge";
+        argv[n++] = name;
+        argv[n++] = "-b";
+        argv[n++] = from;
+        argv[n++] = "--";
+        argv[n++] = to;
+        argv[n++] = name;
+        return qemu_img_run(dir, argv, "copy a bitmap of", rel, err);
+}
+
+int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, struct storaged_error *err)
+{
+        AUTO_JSON *bitmaps = NULL, *present = NULL;
+        int r = list(dir, from, rel, &bitmaps, err);
+
+        r = r ?: bitmaps_drop(dir, to, BITMAPS_BROKEN, rel, err);
+        r = r ?: list(dir, to, rel, &present, err);
+        JSON_EACH (bitmap, bitmaps)
+                if (r >= 0 && !has_flag(bitmap, "in-use"))
+                        r = copy_one(dir, bitmap, !json_find_row(present, "name", json_get_string(bitmap, "name")),
+                                     from, to, rel, err);
+        return r;
+}
+
+void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action)
+{
+        dir->host->log(dir->host->handle, STORAGED_LOG_WARNING,
+                       "the %s has removed the dirty bitmaps of volume %s:%s: delete its guest's checkpoints with "
+                       "`virsh checkpoint-delete --metadata`, and take a full backup",
+                       action, dir->storage, volname);
+}
