@@ -10,6 +10,9 @@
 #include "base/str.h"
 
 #define RESERVE_PERCENT_MAX 5
+#define METADATA_FOR_GROWTH 3072 /* bytes for the segments with which one disk grows to a terabyte */
+#define METADATA_FOR_VOLUME 1024
+#define METADATA_FRACTION_MAX 8 /* of the area, half of which LVM keeps for the previous version */
 
 uint64_t lvm_round_up(const Lvm *l, uint64_t bytes)
 {
@@ -46,4 +49,20 @@ int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct st
                          " MiB that are free in volume group \"%s\", %" PRIu64
                          " MiB are reserved for running guests with thin disks; free volumes, or extend the group",
                          l->storage, name, needed >> 20, l->state.free >> 20, l->vg, MIN(reserve, l->state.free) >> 20);
+}
+
+int thin_spare_metadata(const Lvm *l, const char *name, struct storaged_error *err)
+{
+        uint64_t reserve = 0;
+
+        for (const VgLv *lv = l->state.lvs; lv && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (str_skip(lv->name, "vm-") && lv->bytes < thin_limit(l, lv))
+                        reserve += METADATA_FOR_GROWTH;
+        reserve = MIN(reserve, l->state.mda_size / METADATA_FRACTION_MAX);
+        if (reserve == 0 || l->state.mda_free >= reserve + METADATA_FOR_VOLUME)
+                return 0;
+        return error_set(err, -ENOSPC,
+                         "storage \"%s\": can't create volume %s: the rest of the metadata area of volume group \"%s\" "
+                         "is reserved for the growth of thin disks; remove volumes or snapshots, or use another group",
+                         l->storage, name, l->vg);
 }

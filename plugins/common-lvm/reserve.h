@@ -15,5 +15,7 @@ uint64_t thin_limit(const Lvm *l, const VgLv *lv);
 uint64_t thin_reserve(const Lvm *l);
 /* -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+/* -ENOSPC if a new LV would take metadata that thin disks need for their next segments. */
+int thin_spare_metadata(const Lvm *l, const char *name, STORAGED_ERR);
 /* Rounds up to whole extents. */
 uint64_t lvm_round_up(const Lvm *l, uint64_t bytes);

@@ -290,7 +290,7 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                                "lvcreate -y -an -ky -n %s -V %llub --addtag pve-vm-%u %s --thinpool "
                                "%s %s",
                                name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
-        if (r == 0 && thin_spare_reserve(l, name, bytes, err) < 0)
+        if (r == 0 && (thin_spare_reserve(l, name, bytes, err) < 0 || thin_spare_metadata(l, name, err) < 0))
                 return -ENOSPC;
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "create a volume", err,
