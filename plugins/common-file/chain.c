@@ -485,7 +485,8 @@ int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct st
         return r < 0 ? store_fail(fs, err, r, "remove", rel) : 0;
 }
 
-int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err)
+int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
+                 struct storaged_error *err)
 {
         char rel[TREE_PATH_MAX], child_rel[TREE_PATH_MAX];
         size_t at = 0;
@@ -494,14 +495,14 @@ int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, 
         if (r < 0)
                 return r;
         if (find_link(vol, c, snap, &at, NULL) < 0)
-                return chain_remove_orphan(fs, vol, snap, err);
+                return is_dry_run ? 0 : chain_remove_orphan(fs, vol, snap, err);
         r = layout_image_path(fs, vol->vmid, c->links[at].file, rel, err);
         if (r == 0)
                 r = at == 0 ? layout_path(fs, vol, child_rel, err)
                             : layout_image_path(fs, vol->vmid, c->links[at - 1].file, child_rel, err);
         if (r == 0)
                 r = graph_check_headers(fs, vol, child_rel, err);
-        if (r < 0)
+        if (r < 0 || is_dry_run)
                 return r;
         if (at + 1 == c->n)
                 r = merge_oldest(fs, vol, rel, child_rel, err);

@@ -48,7 +48,8 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
                    struct storaged_error *err);
 /* If the leftover `intent_rel` marks a snapshot file for deletion, removes that file unless another depends on it. */
 void chain_finish_deletion(FileStore *fs, const char *intent_rel);
-int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);
+int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
+                 struct storaged_error *err);
 /* Removes the file of a snapshot whose data has been merged; refuses if another file depends on it. */
 int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err);
 

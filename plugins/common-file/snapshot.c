@@ -205,9 +205,8 @@ int filestore_rollback(void *self, STORAGED_VOL, const char *snap, struct storag
         return roll_back(self, vol, snap, false, err);
 }
 
-int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+static int delete_snapshot(FileStore *fs, STORAGED_VOL, const char *snap, bool is_dry_run, struct storaged_error *err)
 {
-        FileStore *fs = self;
         AUTO(chain_deinit) Chain c = { 0 };
         int r = begin(fs, vol, snap, FILESTORE_CONTROL | FILESTORE_DATA, &c, err);
 
@@ -216,9 +215,19 @@ int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct
         if (r < 0)
                 return r;
         if (is_chain(fs, &c))
-                return chain_delete(fs, vol, &c, snap, err);
-        r = run_internal(fs, vol, "-d", snap, false, err);
-        return r < 0 ? r : store_fault(fs, "delete-snapshot.done", err);
+                return chain_delete(fs, vol, &c, snap, is_dry_run, err);
+        r = run_internal(fs, vol, "-d", snap, is_dry_run, err);
+        return r < 0 || is_dry_run ? r : store_fault(fs, "delete-snapshot.done", err);
+}
+
+int filestore_check_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return delete_snapshot(self, vol, snap, true, err);
+}
+
+int filestore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return delete_snapshot(self, vol, snap, false, err);
 }
 
 typedef struct Giving {

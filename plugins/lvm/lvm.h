@@ -47,6 +47,7 @@ int lvm_deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_E
 int lvm_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int lvm_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int lvm_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+int lvm_check_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int lvm_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR);
 /* snap_<volume>_<snapshot>.qcow2 */
 int lvm_snapshot_name(STORAGED_VOL, const char *snap, char ret[static LVM_NAME_MAX], STORAGED_ERR);

@@ -411,6 +411,7 @@ static struct storaged_plugin lvm_plugin = {
         .snapshot = lvm_snapshot,
         .rollback = lvm_rollback,
         .check_rollback = lvm_check_rollback,
+        .check_delete_snapshot = lvm_check_delete_snapshot,
         .delete_snapshot = lvm_delete_snapshot,
         .list_snapshots = lvm_list_snapshots,
         .list_chain = lvm_list_chain,

@@ -176,7 +176,7 @@ static int merge(const Merge *m, const char *last, struct storaged_error *err)
         return r ?: replace_drop(m->l, m->vol, m->snapshot->lv, err);
 }
 
-int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+static int delete_snapshot(void *self, STORAGED_VOL, const char *snap, bool is_dry_run, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
         AUTO(chain_let_go) ChainHold hold = { 0 };
@@ -189,7 +189,18 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
         if (r == 0 && links_users(all, m.snapshot->lv, vol->name, &last) > 0)
                 r = links_need_own(m.l, vol, all, m.snapshot, err);
         r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
-        return r ?: refuse_inner_snapshots(&m, err) ?: merge(&m, last, err);
+        r = r ?: refuse_inner_snapshots(&m, err);
+        return r != 0 || is_dry_run ? r : merge(&m, last, err);
+}
+
+int lvm_check_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return delete_snapshot(self, vol, snap, true, err);
+}
+
+int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        return delete_snapshot(self, vol, snap, false, err);
 }
 
 /* --- for a running QEMU */

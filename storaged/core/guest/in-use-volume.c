@@ -149,7 +149,7 @@ static bool may_have_chain(const VolumeJob *request)
 static bool changes_chain(const VolumeJob *request)
 {
         return may_have_chain(request) && (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-                                           is_op(request, VOLUME_ROLLBACK) || is_op(request, VOLUME_CHECK_ROLLBACK));
+                                           is_op(request, VOLUME_ROLLBACK) || volume_op_has(request->op, OP_DRY_RUN));
 }
 
 static int check_device_paths(const Checked *g, const StorageConfig *s, struct storaged_error *err)

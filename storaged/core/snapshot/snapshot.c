@@ -199,14 +199,15 @@ static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct sto
         return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
 }
 
-/* A rollback can't be undone, so every disk has to accept it before the first one changes. */
-static int check_rollback(Job *j, Command *c, struct storaged_error *err)
+/* Neither a rollback nor a removal can be undone, so every disk has to accept it before the first one changes. */
+static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
 {
         for (size_t i = 0; i < c->needs.n; i++) {
-                int r = call_disk(j, c, i, VOLUME_CHECK_ROLLBACK, err);
+                const Need *n = c->needs.items[i];
+                int r = is_on_disk(c, n) && !is_live(j, n) ? call_disk(j, c, i, op, err) : 0;
 
                 if (r < 0) {
-                        job_log(j, "'%s' can't be rolled back, so no disk was changed", c->needs.items[i]->volid);
+                        job_log(j, "'%s' has refused, so no disk was changed", n->volid);
                         return r;
                 }
         }
@@ -215,7 +216,7 @@ static int check_rollback(Job *j, Command *c, struct storaged_error *err)
 
 static int roll_back(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = change_hold(job_get_core(j), c->change, err) ?: check_rollback(j, c, err);
+        int r = change_hold(job_get_core(j), c->change, err) ?: check_disks(j, c, VOLUME_CHECK_ROLLBACK, err);
 
         if (r < 0)
                 return r;
@@ -274,6 +275,8 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
                 return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD)
                 return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
+        if (c->needs.n > 1)
+                r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
         for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
                 if (is_on_disk(c, c->needs.items[i]))
                         r = remove_from_disk(j, c, i, err);

@@ -133,7 +133,7 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
 
         (void) ret;
         assert(v->lock && v->records);
-        if (r >= 0 && v->op != &volume_ops[VOLUME_CHECK_ROLLBACK])
+        if (r >= 0 && !volume_op_has(v->op, OP_DRY_RUN))
                 r = volume_job_void_holds(j, v, err);
         if (r >= 0 && volume_op_has(v->op, OP_MERGES))
                 r = prepare_merge(j, v, err);

@@ -24,6 +24,7 @@ enum volume_op_flag {
         OP_LOST = 1 << 12,         /* works on a lost storage: needs activation only if the type has a control plane */
         OP_LIMITED = 1 << 13,      /* obeys the bandwidth limit for migrations; with OP_MERGES, that for moves */
         OP_COUNTS = 1 << 14,       /* checks a limit over several volumes, so it needs the storage's lock */
+        OP_DRY_RUN = 1 << 15,      /* with OP_WRITES: writes nothing, but meets the same leases and guests */
         OP_LIVE = 1 << 20,         /* with OP_WRITES: meant for a running guest, so this node must hold the lease */
         OP_MERGES = 1 << 21,       /* with OP_LOCKED: its worker may return the lock for a while (volume-merge.c) */
 };

@@ -26,9 +26,10 @@ const VolumeOp volume_ops[VOLUME_OP_MAX] = {
                               OP_VOLUME | OP_DATA | OP_LOCKED | OP_LONG | OP_WRITES | OP_USAGE },
         [VOLUME_ROLLBACK] = { "rollback", "rollback", SCHEMA_OP_ROLLBACK, 0,
                               OP_VOLUME | OP_DATA | OP_LOCKED | OP_LONG | OP_WRITES | OP_USAGE },
-        /* It writes nothing, but must meet the same leases and guests as the rollback. */
         [VOLUME_CHECK_ROLLBACK] = { "check_rollback", NULL, SCHEMA_OP_ROLLBACK, 120,
-                                    OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES },
+                                    OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES | OP_DRY_RUN },
+        [VOLUME_CHECK_DELETE_SNAPSHOT] = { "check_delete_snapshot", NULL, SCHEMA_OP_DELETE_SNAPSHOT, 120,
+                                           OP_VOLUME | OP_DATA | OP_LOCKED | OP_WRITES | OP_DRY_RUN },
         [VOLUME_DELETE_SNAPSHOT] = { "delete_snapshot", "delsnapshot", SCHEMA_OP_DELETE_SNAPSHOT, 0,
                                      OP_VOLUME | OP_DATA | OP_LOCKED | OP_MERGES | OP_LONG | OP_WRITES | OP_USAGE |
                                              OP_LIMITED },

@@ -68,7 +68,7 @@ static void job_report(const VolumeJob *j, json_object *result)
 
         if (!events || !events->volume_changed || !(volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 return;
-        if (j->op == &volume_ops[VOLUME_CHECK_ROLLBACK])
+        if (volume_op_has(j->op, OP_DRY_RUN))
                 return;
         if (!has_new || volume_op_has(j->op, OP_ENDS_VOLUME))
                 events->volume_changed(j->core, j->storage, j->op->name, j->volname);

@@ -37,11 +37,12 @@ enum volume_op {
         VOLUME_LIST_CHAIN,
         VOLUME_STEP_CHAIN, /* args: step, snapshot, target?, size? */
         VOLUME_PARTIAL_LIST,
-        VOLUME_PARTIAL_REMOVE, /* args: key */
-        VOLUME_APPLIANCE,      /* args: program → the answer of import-metadata */
-        VOLUME_RECLAIM,        /* task → {"reclaimed"} */
-        VOLUME_PREPARE_MERGE,  /* args: snapshot; task */
-        VOLUME_CHECK_ROLLBACK, /* args: snapshot */
+        VOLUME_PARTIAL_REMOVE,        /* args: key */
+        VOLUME_APPLIANCE,             /* args: program → the answer of import-metadata */
+        VOLUME_RECLAIM,               /* task → {"reclaimed"} */
+        VOLUME_PREPARE_MERGE,         /* args: snapshot; task */
+        VOLUME_CHECK_ROLLBACK,        /* args: snapshot */
+        VOLUME_CHECK_DELETE_SNAPSHOT, /* args: snapshot */
         VOLUME_OP_MAX,
 };
 

@@ -225,6 +225,11 @@ int call_check_rollback(Call *c)
         return c->ops->check_rollback ? call_with_snapshot(c, c->ops->check_rollback) : 0;
 }
 
+int call_check_delete_snapshot(Call *c)
+{
+        return c->ops->check_delete_snapshot ? call_with_snapshot(c, c->ops->check_delete_snapshot) : 0;
+}
+
 int call_delete_snapshot(Call *c)
 {
         return call_with_snapshot(c, c->ops->delete_snapshot);

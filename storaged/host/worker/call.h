@@ -92,6 +92,7 @@ int call_fence(Call *c);
 int call_snapshot(Call *c);
 int call_rollback(Call *c);
 int call_check_rollback(Call *c);
+int call_check_delete_snapshot(Call *c);
 int call_delete_snapshot(Call *c);
 int call_prepare_merge(Call *c);
 int call_reclaim(Call *c);

@@ -72,6 +72,7 @@ static const struct {
         { CALL(snapshot, snapshot), true },
         { CALL(rollback, rollback), true },
         { CALL(check_rollback, rollback), true },
+        { CALL(check_delete_snapshot, delete_snapshot), true },
         { CALL(delete_snapshot, delete_snapshot), true },
         { CALL(list_snapshots, list_snapshots), true },
         { CALL(list_chain, list_chain), true },

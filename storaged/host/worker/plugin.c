@@ -69,6 +69,7 @@ const PluginOperation plugin_operations[] = {
         { OP(reclaim), false, false },
         { OP(prepare_merge), false, false },
         { OP(check_rollback), false, false },
+        { OP(check_delete_snapshot), false, false },
         { 0 },
 };
 

@@ -627,6 +627,8 @@ struct storaged_plugin {
         int (*prepare_merge)(void *self, STORAGED_VOL, const char *snap, bool commits, STORAGED_ERR);
         /* Refuses what `rollback` would refuse, and changes no data. A guest's rollback first asks all its disks. */
         int (*check_rollback)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
+        /* The same for `delete_snapshot`. */
+        int (*check_delete_snapshot)(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
         /* append only */
 };
 
