@@ -21,7 +21,7 @@ DOMAIN = """<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qe
   <devices>
     <emulator>/usr/bin/qemu-system-x86_64</emulator>
     <disk type='file' device='disk'>
-      <driver name='qemu' type='raw' cache='none'/><source file='{disk}'/><target dev='vda' bus='virtio'/>
+      <driver name='qemu' type='{format}' cache='none'/><source file='{disk}'/><target dev='vda' bus='virtio'/>
     </disk>
     <memballoon model='none'/>{devices}
   </devices>
@@ -67,11 +67,12 @@ class Migrating(ClusterTest):
     def other(self, node):
         return self.n2 if node is self.n1 else self.n1
 
-    def add_guest(self, name="web", verb="define", mib=32, filled=3, devices="", storage="pool"):
-        self.volids[name] = self.n1.d.alloc(storage, 100 + len(self.volids), size="16M")
+    def add_guest(self, name="web", verb="define", mib=32, filled=3, devices="", storage="pool", fmt="raw"):
+        self.volids[name] = self.n1.d.alloc(storage, 100 + len(self.volids), size="16M", format=fmt)
         pathlib.Path(self.tmp, "memory-" + name).write_bytes(random.randbytes(MiB) * filled)
         xml = pathlib.Path(self.tmp, name + ".xml")
-        xml.write_text(DOMAIN.format(name=name, mib=mib, disk=self.n1.d.path(self.volids[name]), devices=devices, tmp=self.tmp), "utf-8")
+        xml.write_text(DOMAIN.format(name=name, mib=mib, disk=self.n1.d.path(self.volids[name]), format=fmt, devices=devices, tmp=self.tmp),
+                       "utf-8")
         self.virsh(self.n1, verb, str(xml))
 
     def start_guest(self, name="web", **more):

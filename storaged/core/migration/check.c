@@ -85,8 +85,10 @@ static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged
 static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *backups = NULL;
         char token[STREAM_TOKEN_SIZE];
-        int r = job_domain_read(j, g->name, &d, err);
+        int r = job_domain_read(j, g->name, &d, err)
+                        ?: job_domain_call(j, "domain-get-checkpoints", g->name, NULL, &backups, err);
 
         if (r < 0)
                 return r;
@@ -98,6 +100,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         (void) snprintf(m->target, sizeof(m->target), "%s", target);
         m->uuid = TAKE(d.uuid);
         m->xml = TAKE(d.xml);
+        m->checkpoints = json_object_get(json_get(backups, "checkpoints"));
         m->is_online = d.is_active;
         m->was_running = d.is_running;
         m->is_transient = !d.is_persistent;

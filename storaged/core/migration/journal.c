@@ -23,6 +23,7 @@ static const JsonField fields[] = {
         JSON_BOOL(Migration, is_transient, "transient", JSON_ALWAYS),
         JSON_BOOL(Migration, has_autostart, "autostart", JSON_ALWAYS),
         JSON_STRING(Migration, xml, "xml"),
+        JSON_TREE(Migration, checkpoints, "checkpoints"),
         JSON_STRINGS(Migration, volumes, "volumes", JSON_ALWAYS),
         { 0 },
 };

@@ -34,8 +34,9 @@ typedef struct Migration {
         bool is_online, was_running;
         bool is_transient; /* the source defines it meanwhile, or libvirt would forget why it has ended */
         bool has_autostart;
-        char *xml;       /* its definition */
-        StrList volumes; /* those with tickets */
+        char *xml;                /* its definition */
+        json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
+        StrList volumes;          /* those with tickets */
 } Migration;
 
 typedef VEC(Migration) Migrations;

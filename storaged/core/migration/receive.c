@@ -17,6 +17,7 @@
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 #define LOCK_USEC (60 * USEC_PER_SEC)
@@ -160,12 +161,27 @@ static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
         return check_disks(j, m, err) ?: migration_get_manager()->admit(j, m->name, err);
 }
 
+/* Without its checkpoints the guest runs as well, so a libvirt that refuses them does not fail the migration. */
+static void set_checkpoints(Job *j, const Migration *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = NULL;
+
+        if (!m->checkpoints)
+                return;
+        args = json_with(json_object_new_object(), "checkpoints", json_object_get(m->checkpoints));
+        if (job_domain_call(j, "domain-set-checkpoints", m->name, args, NULL, &why) < 0)
+                log_warning("%s; its next backup has to be a full one", why.text);
+}
+
 static int define(Job *j, const Migration *m, struct storaged_error *err)
 {
-        if (m->is_transient)
-                return 0;
-        return job_domain_define(j, m->xml ?: "", err)
-                       ?: job_domain_do(j, m->name, m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF, err);
+        enum domain_action autostart = m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF;
+        int r = m->is_transient ? 0 : job_domain_define(j, m->xml ?: "", err) ?: job_domain_do(j, m->name, autostart, err);
+
+        if (r >= 0)
+                set_checkpoints(j, m);
+        return r;
 }
 
 static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)

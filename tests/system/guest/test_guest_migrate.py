@@ -58,6 +58,26 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(n2, "brief")
         self.assertEqual(self.virsh(n2, "list", "--transient", "--name").out.split(), ["brief"])
 
+    def test_incremental_backups_go_on(self):
+        def write(node, mib):
+            self.virsh(node, "qemu-monitor-command", "web", "--hmp", f'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "write {mib}M 1M"')
+
+        def changed_since(node, checkpoint):
+            return int(re.search(r"size='(\d+)'", self.virsh(node, "checkpoint-dumpxml", "web", checkpoint, "--size").out)[1]) // MiB
+
+        self.start_guest(fmt="qcow2")
+        for mib, name in enumerate(("sunday", "monday")):
+            self.virsh(self.n1, "checkpoint-create-as", "web", name)
+            write(self.n1, mib)
+        self.migrate("web", "n2", "--online")
+        write(self.n2, 5)
+        self.assertEqual([changed_since(self.n2, name) for name in ("sunday", "monday")], [3, 2])
+        self.virsh(self.n2, "destroy", "web", "--graceful")
+        self.migrate("web", "n1")
+        self.virsh(self.n1, "start", "web")
+        self.assertEqual(self.virsh(self.n1, "checkpoint-parent", "web", "monday").out.strip(), "sunday")
+        self.assertEqual(changed_since(self.n1, "sunday"), 3)
+
     def migrate_and_listen(self, node, *words):
         """(what came over the second network, its log)"""
         capture = pathlib.Path(self.tmp, "capture")
