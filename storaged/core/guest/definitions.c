@@ -14,7 +14,7 @@
 #include "core/job/record.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
-#define DELAY_USEC USEC_PER_SEC /* a script may define many guests */
+#define DELAY_USEC USEC_PER_SEC /* after a change of the cluster or its storages */
 
 /* A daemon in another place shows by what it has created since the boot. */
 static bool has_daemon(const Core *c)
@@ -84,7 +84,7 @@ static int on_change(sd_event_source *source, const struct inotify_event *event,
 {
         (void) source;
         if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
-                duty_want(core, &definitions_duty, DELAY_USEC);
+                duty_want(core, &definitions_duty, 0); /* if this node dies first, nothing protects the new disks */
         return 0;
 }
 
@@ -146,6 +146,7 @@ const Duty definitions_duty = {
         .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
         .on_event = on_event,
         .run = publish,
+        .is_paced = true, /* a script may define many guests */
         .retry_first_usec = 5 * USEC_PER_SEC,
         .retry_max_usec = 300 * USEC_PER_SEC,
         .failure = "can't publish the volumes of libvirt's guests",
