@@ -159,12 +159,17 @@ def rescue(w, step, hold):
     second.stop()
 
 
-@verb(all_healthy, lambda w, step: len(w.disks) < 3, unlocked, unsaved, no_overlay, routes=("POST /content",))
+def can_plug(w, step):
+    """libvirt changes a stopped guest without storaged."""
+    return all_healthy(w, step) or (w.history.owner == "libvirt" and not w.guest.nodes and set(w.cures) == {"storaged"})
+
+
+@verb(can_plug, lambda w, step: len(w.disks) < 3, unlocked, unsaved, no_overlay, routes=("POST /content",))
 def plug(w, step, hold):
     letter = min({"a", "b", "c"} - {*w.disks, *w.guest.volumes}, default=None)
     if not letter:
         raise Refused("no slot is free")
-    volume = w.make_disk(w.guest.home, letter, "one", "qcow2")
+    volume = w.make_disk(w.healthy() if w.sick else w.guest.home, letter, "one", "qcow2")
     try:
         w.guest.attach(letter, volume)
     except Refused:
