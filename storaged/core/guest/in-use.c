@@ -209,6 +209,34 @@ static int refuse_overlay(const Need *overlay, const char *volid, struct storage
                          overlay->slot, volid);
 }
 
+/* Whether both names begin with the same vm-VMID-. */
+static bool is_sibling(const char *a, const char *b)
+{
+        const char *name = volid_get_file_name(a),
+                   *end = str_skip(name, "vm-") ? strchr(name + strlen("vm-"), '-') : NULL;
+
+        return b && end && strncmp(name, volid_get_file_name(b), (size_t) (end + 1 - name)) == 0;
+}
+
+/*
+ * libvirt attaches a disk without asking storaged, so what a node has published may lack the newest disks of its
+ * guests. A volume that no guest is known to have may be one of those, if it was made for such a guest.
+ */
+static int check_unpublished(const Inventory *v, const char *volid, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner != GUEST_NONE && guest_find_need(g, volid))
+                        return 0;
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
+                                return error_set(err, -EBUSY,
+                                                 "volume '%s' may be a new disk of guest %s on node %s, which can't be "
+                                                 "asked: bring that node and its storaged back, or fence it",
+                                                 volid, g->id, g->node);
+        return 0;
+}
+
 int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
 {
         const Need *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
@@ -227,6 +255,8 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
                 if (g->owner == GUEST_NONE && !is_mirrored &&
                     in_use_judge(g, volid, intent, NULL, err) == IN_USE_REFUSE)
                         return -EBUSY;
+        if (intent != IN_USE_RELEASE && check_unpublished(v, volid, err) < 0)
+                return -EBUSY;
         return overlay ? refuse_overlay(overlay, volid, err) : ha_volumes_check(v, volid, intent, err);
 }
 

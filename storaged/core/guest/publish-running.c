@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Nothing tells us when somebody starts QEMU by hand, or plugs a disk into it. So we watch QEMU's program for being
- * opened, and compare the open files of running guests at intervals. Their monitors are asked only after a change.
+ * opened, and compare the open files of running guests at intervals, and more rarely those of other processes. The
+ * guests' monitors are asked only after a change.
  */
 #include "core/guest/publish-running.h"
 
+#include <glob.h>
+#include <limits.h>
 #include <sys/utsname.h>
 
 #include "base/boot-id.h"
@@ -25,6 +28,8 @@
 typedef struct RunningPublisher {
         sd_event_source *watch;
         char *published; /* the sketch that the record was made from; or NULL */
+        char *others;    /* the part of the sketch for what is not a guest; or NULL */
+        uint64_t others_usec;
         StrList leased;  /* "PID VOLUME": known to have its lease, which stays while the guest runs */
         bool doubts_all; /* the record or leases may be gone, or paths may have become volumes */
 } RunningPublisher;
@@ -35,27 +40,61 @@ void publish_running_end(Core *c)
                 return;
         (void) sd_event_source_disable_unref(c->running_publisher->watch);
         free(c->running_publisher->published);
+        free(c->running_publisher->others);
         strlist_deinit(&c->running_publisher->leased);
         free(TAKE(c->running_publisher));
 }
 
 /* --- has anything changed? */
 
-/* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if no guest runs. */
+/* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if nothing runs. */
 typedef struct Sketch {
         const char *root;
-        StrBuf text;
+        StrBuf text, others;
+        bool wants_others;
 } Sketch;
 
 static void sketch_deinit(Sketch *s)
 {
         strbuf_deinit(&s->text);
+        strbuf_deinit(&s->others);
 }
 
 static int add_file(void *text, const OpenFile *f)
 {
         strbuf_addf(text, " %s", f->path);
         return 0;
+}
+
+static int add_image(void *text, const OpenFile *f)
+{
+        return strstr(f->path, "/images/") ? add_file(text, f) : 0;
+}
+
+static void add_loop_devices(StrBuf *text)
+{
+        AUTO(globfree) glob_t found = { 0 };
+
+        (void) glob("/sys/block/loop*/loop/backing_file", 0, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                AUTO(freep) char *path = NULL;
+
+                if (fs_read_file(found.gl_pathv[i], PATH_MAX, &path, NULL) >= 0)
+                        (void) add_image(text, &(OpenFile) { path });
+        }
+}
+
+static int add_process(Sketch *s, pid_t pid)
+{
+        char name[64];
+
+        if (guest_process_is_qemu(pid)) {
+                strbuf_addf(&s->text, "\n%d", pid);
+                return guest_process_each_file(pid, add_file, &s->text);
+        }
+        if (!s->wants_others || !guest_process_describe_foreign(pid, name, sizeof(name)))
+                return 0;
+        return guest_process_each_file(pid, add_image, &s->others);
 }
 
 static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error *err)
@@ -72,12 +111,12 @@ static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error
         if (r >= 0)
                 r = fs_list_dir("/proc", &names);
         VEC_EACH (name, &names)
-                if (r >= 0 && parse_u64(*name, &pid) >= 0 && guest_process_is_qemu((pid_t) pid)) {
-                        strbuf_addf(&s->text, "\n%s", *name);
-                        r = guest_process_each_file((pid_t) pid, add_file, &s->text);
-                }
+                if (r >= 0 && parse_u64(*name, &pid) >= 0)
+                        r = add_process(s, (pid_t) pid);
+        if (s->wants_others)
+                add_loop_devices(&s->others);
         if (r >= 0)
-                r = strbuf_error(&s->text);
+                r = strbuf_error(&s->text) ?: strbuf_error(&s->others);
         return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
 }
 
@@ -132,7 +171,8 @@ static int has_lease(Job *j, const Guest *g, const Need *n, StrList *leased, str
 /* A lease says the same and ends on time, so leased volumes are left out. Then an ordinary start writes nothing. */
 static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
 {
-        AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid);
+        AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid, "owner",
+                               g->owner == GUEST_NONE ? guest_owners[GUEST_NONE].name : NULL);
 
         GUEST_EACH_NEED (n, g) {
                 const Need kept = { n->role,
@@ -142,12 +182,13 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
                                     n->aliases,
                                     .is_drive = n->is_drive,
                                     .is_configured = true,
+                                    .is_written = n->is_written,
                                     .is_readonly = n->is_readonly,
                                     .is_cdrom = n->is_cdrom,
                                     .is_shareable = n->is_shareable };
                 int r;
 
-                if (!need_is_in_use(g, n) || !is_shared(job_get_core(j), n))
+                if ((g->owner != GUEST_NONE && !need_is_in_use(g, n)) || !is_shared(job_get_core(j), n))
                         continue;
                 r = has_lease(j, g, n, leased, err);
                 if (r < 0)
@@ -172,7 +213,7 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
         if (!rows || json_add_string(record, "boot", boot) < 0)
                 return error_oom(err);
         if (has_guests)
-                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES }, &v, err);
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err);
         INVENTORY_EACH (g, &v)
                 if (r >= 0)
                         r = add_row(j, g, rows, &leased, err);
@@ -186,11 +227,28 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
         return job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
 }
 
+static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
+{
+        int r;
+
+        s->wants_others = !p->others || now_usec() >= p->others_usec + IDLE_USEC;
+        r = job_thread(j, "looking for guests", make_sketch, s, err);
+        if (r < 0)
+                return r;
+        if (s->wants_others) {
+                p->others_usec = now_usec();
+                if (str_set(&p->others, s->others.data ?: "") < 0)
+                        return error_oom(err);
+        }
+        strbuf_adds(&s->text, p->others);
+        return strbuf_error(&s->text) < 0 ? error_oom(err) : 0;
+}
+
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        AUTO(sketch_deinit) Sketch s = { c->paths.root, STRBUF_INIT };
+        AUTO(sketch_deinit) Sketch s = { c->paths.root, STRBUF_INIT, STRBUF_INIT };
         RunningPublisher *p;
         int r;
 
@@ -203,10 +261,11 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         watch_qemu(c);
         if (p->doubts_all) {
                 free(TAKE(p->published));
+                free(TAKE(p->others));
                 strlist_deinit(&p->leased);
                 p->doubts_all = false;
         }
-        r = job_thread(j, "looking for guests", make_sketch, &s, err);
+        r = take_sketch(j, p, &s, err);
         if (r >= 0 && !str_eq(p->published, s.text.data ?: ""))
                 r = write_record(j, s.text.len > 0, err);
         free(p->published);

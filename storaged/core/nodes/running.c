@@ -58,7 +58,8 @@ bool running_has_name(json_object *guests, const char *volume)
 {
         JSON_EACH (guest, guests)
                 JSON_EACH (need, json_get(guest, "needs"))
-                        if (str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""),
+                        if (!str_eq(json_get_string(guest, "owner"), guest_owners[GUEST_NONE].name) &&
+                            str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""),
                                    volid_get_file_name(volume)))
                                 return true;
         return false;

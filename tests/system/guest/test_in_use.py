@@ -12,7 +12,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from hangfs import CaselessFs
-from harness import DaemonTest, main, needs_program, needs_root, run, wait_until
+from harness import DaemonTest, die_with_parent, main, needs_program, needs_root, run, wait_until
 from qemuguest import PATIENCE, QemuGuest, counts, damage, write_conf
 
 
@@ -498,9 +498,15 @@ class Cluster(Refusals, ClusterTest):
         self.n1.pvesm("snapshot", self.volid, "before")
         free = [self.n1.alloc("pool", 101), self.n1.alloc("pool", 102)]
         QemuGuest(self, self.n3, "by-hand", [self.path], drive=",file.locking=off")
+        mounted = self.n1.alloc("pool", 103)
+        with open(self.n3.path(mounted), "r+b") as f:
+            reader = subprocess.Popen(["sleep", "600"], stdin=f, env=self.n3.env, preexec_fn=die_with_parent)
+        self.addCleanup(reader.wait)
+        self.addCleanup(reader.kill)
         self.n1.pvesm("set", "pool", "--content", "images")  # QEMU's program is not below the node's root, so its start wakes nobody
         record = pathlib.Path(self.shared, "priv/storaged/running/n3.json")
         wait_until(lambda: record.exists() and self.volid in record.read_text().replace("\\/", "/"), "n3 has published the guest")
+        self.assertIn(mounted, record.read_text().replace("\\/", "/"))  # these nodes share /proc, so a refusal would prove nothing
         self.all_refused(self.n1, [("activate", self.volid)], "is in use by guest by-hand")
 
         def only_its_volumes_are_refused():

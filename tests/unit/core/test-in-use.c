@@ -151,6 +151,24 @@ static void a_template_moves_before_its_clones_and_outlasts_them(void **state)
         assert_int_equal(in_use_judge(&g, "st:vm-100-disk-0", IN_USE_RENAME, NULL, NULL), IN_USE_SWITCH);
 }
 
+static void a_silent_domain_may_have_a_new_disk(void **state)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        Guest g = make_guest("scsi0: " VOLID "\n", UNASKED);
+
+        (void) state;
+        assert_int_equal(inventory_add(&v, &g), 0);
+        assert_int_equal(in_use_check(&v, "st:100/vm-100-disk-1.raw", IN_USE_FREE, &err), 0);
+        v.guests.items[0].owner = GUEST_LIBVIRT;
+        assert_int_equal(in_use_check(&v, "st:100/vm-100-disk-1.raw", IN_USE_FREE, &err), -EBUSY);
+        assert_int_equal(in_use_check(&v, "san:vm-100-disk-1", IN_USE_CHANGE, &err), -EBUSY);
+        assert_int_equal(in_use_check(&v, "st:1000/vm-1000-disk-1.raw", IN_USE_FREE, &err), 0);
+        assert_int_equal(in_use_check(&v, "st:10/vm-10-disk-1.raw", IN_USE_FREE, &err), 0);
+        v.guests.items[0].is_unasked = false;
+        assert_int_equal(in_use_check(&v, "st:100/vm-100-disk-1.raw", IN_USE_FREE, &err), 0);
+}
+
 static void the_answer_of_an_older_node_is_understood(void **state)
 {
         AUTO_JSON *o = json_tokener_parse(
@@ -193,6 +211,7 @@ int main(void)
                 cmocka_unit_test(an_old_node_keeps_what_it_cannot_switch),
                 cmocka_unit_test(a_mapping_has_a_path_for_each_node),
                 cmocka_unit_test(verdicts),
+                cmocka_unit_test(a_silent_domain_may_have_a_new_disk),
                 cmocka_unit_test(a_template_moves_before_its_clones_and_outlasts_them),
                 cmocka_unit_test(the_answer_of_an_older_node_is_understood),
         };
