@@ -176,7 +176,6 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         (void) snprintf(d->alert, sizeof(d->alert), "%s", json_get_string(row, "alert") ?: "");
         f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
         f->is_blind = !row;
-        f->is_unreported = answer && !row;
         if (!row) { /* it may be in the middle of a hot plug */
                 thin_look_at(d->guest, now_usec() + AFTER_FAILURE_USEC);
                 return;

@@ -11,15 +11,10 @@
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
+/* An image shows new clusters only after a flush, so without QEMU's answer every write may have been to new ones. */
 static uint64_t get_used(const ThinFill *f)
 {
         return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);
-}
-
-/* Writes that can't be checked may have been to old clusters, so only what was measured counts. */
-static uint64_t get_data(const ThinFill *f)
-{
-        return f->is_unreported ? get_used(f) : f->above + f->end;
 }
 
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
@@ -28,7 +23,7 @@ uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
         /* A burst into a nearly empty image says little about what follows. */
         uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4);
 
-        return MAX(p->step / 2, MIN(by_rate, get_data(f) / 4 + p->step));
+        return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
 }
 
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
@@ -44,7 +39,7 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
                 MIN(f->size, f->rate / 1000 * STEP_DELAYS * (MIN(p->delay_usec, USEC_PER_SEC) / USEC_PER_MSEC));
         uint64_t by_rate = MIN(2 * f->size, STEP_SECONDS * f->rate); /* the rate may be that of a short burst */
         uint64_t step = MAX(MAX(p->step, by_delay), MAX(by_rate, f->size / STEP_FRACTION));
-        uint64_t most = get_data(f) + get_data(f) / 2 + 2 * p->step;
+        uint64_t most = get_used(f) + get_used(f) / 2 + 2 * p->step;
 
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p) || most < f->size + p->step / 2)
                 return 0;

@@ -24,7 +24,6 @@ typedef struct ThinFill {
         uint64_t rate;              /* a second; the recent peak */
         uint64_t written, n_writes; /* since QEMU was last asked */
         bool is_exact;              /* QEMU has written at `end`, so no earlier guest has got further */
-        bool is_unreported;         /* QEMU answers, but the device is no drive: it may never be flushed */
         bool is_blind;              /* QEMU does not answer, or does not report this device */
 } ThinFill;
 

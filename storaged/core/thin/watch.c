@@ -21,7 +21,6 @@
 #define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
-#define BLIND_SPACING_USEC (500 * USEC_PER_MSEC) /* between measurements of a disk whose guest does not answer */
 #define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
 
 static int by_device(const void *key, const void *item)
@@ -151,8 +150,7 @@ static void plan_disk(ThinDisk *d, uint64_t now)
                              MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                   : THIN_POLL_USEC)));
         /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
-        if (d->has_changed && (d->fill.is_blind || d->fill.size >= d->fill.limit) &&
-            now - d->measured_usec >= (d->fill.is_blind ? BLIND_SPACING_USEC : SLOW_SPACING_USEC))
+        if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
                 d->is_measured = false;
         thin_update_limit(d);
         if (d->is_behind || (d->is_written && thin_get_wanted(&d->fill, &d->storage->pace) > 0)) {

@@ -94,13 +94,11 @@ static void without_an_answer_all_writes_count_as_new(void **state)
         assert_int_equal(thin_get_wanted(&f, &pace), 3 * GIB);
 }
 
-static void rewriting_without_an_answer_takes_no_more_space(void **state)
+static void unflushed_writes_without_an_answer_count_as_data(void **state)
 {
-        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = 8 * MIB, .written = 100 * GIB, .is_blind = true };
+        ThinFill f = { .size = 20 * GIB, .limit = 1024 * GIB, .end = 8 * MIB, .written = 20 * GIB, .is_blind = true };
 
         (void) state;
-        assert_int_equal(thin_get_wanted(&f, &pace), 0);
-        f.is_unreported = true; /* a backup's scratch image is never flushed, so it can't be measured */
         assert_true(thin_get_wanted(&f, &pace) > f.size);
 }
 
@@ -128,7 +126,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(margin_and_step_follow_the_rate_and_the_delay),
                 cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
-                cmocka_unit_test(rewriting_without_an_answer_takes_no_more_space),
+                cmocka_unit_test(unflushed_writes_without_an_answer_count_as_data),
                 cmocka_unit_test(a_burst_causes_one_small_extension),
                 cmocka_unit_test(a_terabyte_takes_few_segments),
                 cmocka_unit_test(small_writes_count_as_whole_clusters),
