@@ -22,6 +22,7 @@
 typedef struct Measured {
         char uuid[VG_UUID_BYTES];
         uint64_t used, usec; /* usec 0: never */
+        uint64_t bytes;      /* of the disk, by its header; or 0 */
 } Measured;
 
 typedef struct Usage {
@@ -82,6 +83,7 @@ static void measure(Lvm *l, const char *volume, uint64_t age_usec)
                 size_t i = u->next++ % u->n;
                 const VgLv *lv = &l->state.lvs[i];
                 Measured *m = &u->lvs[i];
+                ImageInfo image;
 
                 if (!thin_is(lv) || unfinished_is(lv) || (volume && !layer_is_of(lv, volume)) ||
                     (m->usec && now - m->usec < age_usec))
@@ -91,6 +93,7 @@ static void measure(Lvm *l, const char *volume, uint64_t age_usec)
                 end = end ?: now_usec() + MOMENT_USEC;
                 if (places_read_used(l, &u->places, lv, &m->used) < 0)
                         m->used = UINT64_MAX;
+                m->bytes = places_read_header(l, &u->places, lv->name, &image) < 0 ? 0 : image.bytes;
                 m->usec = now = now_usec();
         }
 }
@@ -111,10 +114,16 @@ static uint64_t promised_by(const VgLv *lv)
         return thin_is(lv) && str_skip(lv->name, "vm-") ? MAX(lv->bytes, layer_get_size(lv)) : lv->bytes;
 }
 
-struct storaged_space space_of_layer(const Lvm *l, const VgLv *lv)
+static const Measured *find_measured(const Lvm *l, const VgLv *lv)
 {
         const Usage *u = l->usage;
-        const Measured *m = u && u->lvs && u->number == l->state.number ? &u->lvs[lv - l->state.lvs] : NULL;
+
+        return lv && u && u->lvs && u->number == l->state.number ? &u->lvs[lv - l->state.lvs] : NULL;
+}
+
+struct storaged_space space_of_layer(const Lvm *l, const VgLv *lv)
+{
+        const Measured *m = find_measured(l, lv);
 
         return (struct storaged_space) { promised_by(lv), lv->bytes,
                                          m && m->usec ? MIN(m->used, lv->bytes) : lv->bytes };
@@ -213,12 +222,17 @@ static int complete_row(void *userdata, const struct storaged_volume *plain)
         char base[LVM_NAME_MAX], volname[STORAGED_VOLNAME_MAX];
         struct storaged_volume row = *plain;
         struct storaged_volname vol;
+        const Measured *measured;
         Lvm *l = to->l;
 
         vol.size = sizeof(vol);
         if (!str_eq(row.format, "qcow2") || l->host->parse_volname(l->host->handle, row.volname, &vol, NULL) < 0)
                 return to->fn(to->userdata, plain);
         row.space = sum_volume(l, &vol);
+        measured = find_measured(l, vg_find(&l->state, vol.name));
+        if (measured) /* QEMU enlarges an image without telling LVM, and a copy of the old size would cut the disk off
+                       */
+                row.bytes = MAX(row.bytes, measured->bytes);
         if (template_of(l, vol.name, base)) {
                 template_name_clone(base, vol.name, volname);
                 row.volname = volname;

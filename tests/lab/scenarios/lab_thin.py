@@ -180,6 +180,15 @@ class Growth(ThinCase):
         self.run_on(1, f"qemu-io -f qcow2 -c 'read -P 2 0 64M' {guest.disk}")
         self.assertEqual([row["size"] for row in json.loads(self.run_on(1, "pvesm list ibm --vmid 132 --output-format json"))], [64 * MIB])
 
+    def test_a_copy_has_the_size_that_qemu_has_given_the_disk(self):
+        guest = self.filler(133, 1, size="8M")
+        guest.start(1, "-S")
+        guest.qmp("block_resize", device="virtio0", size=64 * MIB)
+        guest.end()
+        self.run_on(1, f"pvesm deactivate {guest.volume}; pvesm copy {guest.volume} ibm:vm-134-disk-0")
+        self.assertEqual(self.run_on(1, "lvs --noheadings --units m -o lv_size ibm/vm-134-disk-0").strip(), "64.00m")
+        self.run_on(1, "pvesm free ibm:vm-134-disk-0")
+
 
 if __name__ == "__main__":
     main()
