@@ -68,6 +68,24 @@ static void a_cluster_at_rest_is_not_written_to(void **state)
         assert_true(f->d.actions.n == 0 && f->d.wake_usec == 0);
 }
 
+/* Its node has reported it as stopped. */
+static void stop(Fixture *f, int resource)
+{
+        f->records[resource].state = HA_STATE_STOPPED;
+        f->facts[resource].report.outcome = HA_OUTCOME_STOPPED;
+}
+
+static void memory_never_keeps_a_guest_from_its_own_node(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+
+        (void) state;
+        stop(f, LAST);
+        f->facts[LAST].memory = 1001;
+        decide(f, T0);
+        assert_true(f->records[LAST].state == HA_STATE_STARTED && f->records[LAST].owner == LAST);
+}
+
 static void a_failover_takes_the_delay_the_wait_and_both_proofs(void **state)
 {
         AUTO(fixture_freep) Fixture *f = with_lost_node();
@@ -370,6 +388,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
+                cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),
                 cmocka_unit_test(a_failover_takes_the_delay_the_wait_and_both_proofs),
                 cmocka_unit_test(timers_do_not_run_before_membership_events),
                 cmocka_unit_test(a_new_manager_starts_its_own_count),

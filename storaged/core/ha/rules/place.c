@@ -202,7 +202,8 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         *set &= ~s->taken & ~(s->vacated & ~ha_node_bit(s->record->owner));
         if (!*set)
                 return (HaStatus) { HA_REASON_APART, find_rival(p, s, before) };
-        *set = with_memory(p, s, *set);
+        /* Guests that have shared a node, with balloons or overcommitted memory, must be able to start there again. */
+        *set = with_memory(p, s, *set) ?: *set & ha_node_bit(s->record->owner);
         return (HaStatus) { *set ? HA_REASON_NONE : HA_REASON_MEMORY };
 }
 
