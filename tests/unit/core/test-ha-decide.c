@@ -86,6 +86,21 @@ static void memory_never_keeps_a_guest_from_its_own_node(void **state)
         assert_true(f->records[LAST].state == HA_STATE_STARTED && f->records[LAST].owner == LAST);
 }
 
+static void a_start_that_hangs_holds_up_later_ones_for_a_while(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+
+        (void) state;
+        f->records[0].order++;
+        f->facts[0].order_usec = T0;
+        f->facts[0].start_order = 1;
+        stop(f, LAST);
+        decide(f, T0 + 29 * S);
+        assert_true(f->d.statuses[LAST].reason == HA_REASON_START_ORDER && f->d.wake_usec == T0 + 30 * S);
+        decide(f, T0 + 30 * S);
+        assert_true(f->records[LAST].state == HA_STATE_STARTED && !f->records[LAST].is_queued);
+}
+
 static void a_failover_takes_the_delay_the_wait_and_both_proofs(void **state)
 {
         AUTO(fixture_freep) Fixture *f = with_lost_node();
@@ -389,6 +404,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),
+                cmocka_unit_test(a_start_that_hangs_holds_up_later_ones_for_a_while),
                 cmocka_unit_test(a_failover_takes_the_delay_the_wait_and_both_proofs),
                 cmocka_unit_test(timers_do_not_run_before_membership_events),
                 cmocka_unit_test(a_new_manager_starts_its_own_count),

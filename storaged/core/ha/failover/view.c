@@ -136,12 +136,16 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         const HaReportRow *row = owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[owner], section->id);
         const Guest guest = { .id = strchr(section->id, ':') + 1, .name = section->domain };
         uint64_t position = policy_get_position(order, &guest);
+        AUTO(freep) char *subject = NULL;
         HaFacts *f = &v->facts[i];
 
         if (row)
                 f->report =
                         (HaReport) { row->order, row->outcome,
                                      ha_presence_note(c, section->id, row->order * 8 + row->outcome), row->ran_usec };
+        if (str_printf(&subject, "order of %s", section->id) >= 0)
+                f->order_usec =
+                        ha_presence_note(c, subject, v->store.records[i].order * 2 + v->store.records[i].is_queued);
         f->found_on = find_guest(v, section->id, &v->store.records[i]);
         for (int node = 0; !v->store.records[i].is_released && node < v->store.policy.n_nodes; node++) {
                 row = ha_node_report_find(&v->reports[node], section->id);

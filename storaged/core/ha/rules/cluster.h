@@ -147,6 +147,7 @@ typedef struct HaReport {
 
 typedef struct HaFacts {
         HaReport report;
+        uint64_t order_usec; /* when its record was first read with the present order and place in the queue; or 0 */
         /*
          * The answering node where it runs. Else the only one where it is defined, if no other node holds its volumes:
          * a definition may be an old one. Else HA_NONE.

@@ -113,6 +113,16 @@ static bool is_starting(const HaRound *round, int i)
                ha_get_outcome(r, &round->c->facts[i]) == HA_OUTCOME_NONE;
 }
 
+/* A start that hangs, as with a libvirtd that does not answer, must not keep all later guests down. */
+static bool is_overdue(HaRound *round, int i)
+{
+        const HaRecord *before = &round->c->records[i];
+        uint64_t since = round->c->facts[i].order_usec;
+
+        return since > 0 && !before->is_queued && before->order == round->d->records[i].order &&
+               !round->d->records[i].is_queued && ha_round_is_due(round, since + HA_START_ORDER_S * USEC_PER_SEC);
+}
+
 /* The order holds across nodes. Resources with the same order start at once. */
 static void start_in_order(HaRound *round)
 {
@@ -120,7 +130,8 @@ static void start_in_order(HaRound *round)
         int n = round->c->policy->n_resources, first = HA_NONE;
 
         for (int i = 0; i < n; i++)
-                if (is_starting(round, i) && (first == HA_NONE || facts[i].start_order < facts[first].start_order))
+                if (is_starting(round, i) && !is_overdue(round, i) &&
+                    (first == HA_NONE || facts[i].start_order < facts[first].start_order))
                         first = i;
         for (int i = 0; i < n; i++) {
                 if (!round->d->records[i].is_queued || !is_starting(round, i))
