@@ -32,7 +32,7 @@ DOMAIN = """<domain type='qemu'>
 class LibvirtNode(HaNode):
     def __init__(self, lab, number):
         super().__init__(lab, number)
-        self.libvirtd = Libvirtd(self.root, number, self.in_network())
+        self.libvirtd = Libvirtd(self.root, number, wrapper=self.in_network())
         self.statuses = Path(self.libvirtd.top, "run/libvirt/qemu")
 
     def virsh(self, *words, check=True):

@@ -60,10 +60,10 @@ def capabilities():
 
 
 class Libvirtd:
-    def __init__(self, root, number, wrapper=()):
+    def __init__(self, root, number, cache=None, wrapper=()):
         self.top, self.process = os.path.join(root, "libvirt"), None
         self.uri = f"qemu+unix:///system?socket={root}/run/libvirt/libvirt-sock"
-        words = {"top": self.top, "root": root, "id": number, "name": f"n{number}", "cache": capabilities()}
+        words = {"top": self.top, "root": root, "id": number, "name": f"n{number}", "cache": cache or capabilities()}
         self.argv = [*wrapper, "unshare", "-m", "--uts", "sh", "-c", ROOM.format(**words), "sh", "libvirtd", "-f", "/etc/libvirt/libvirtd.conf"]
         for folder in ("etc/libvirt/hooks/qemu.d", "run/libvirt/storaged", "libvirt/lib", "libvirt/run/storaged", "libvirt/run/libvirt/storaged"):
             os.makedirs(os.path.join(root, folder), exist_ok=True)

@@ -45,7 +45,7 @@ class WithLibvirt(Moving):
         self.volid = self.disk("one")
         self.data = self.read(self.volid)
         self.guest = Domain(self)
-        self.libvirtd = Libvirtd(self.root, 1, getattr(self, "wrapper", ()))
+        self.libvirtd = Libvirtd(self.root, 1, wrapper=getattr(self, "wrapper", ()))
         self.addCleanup(self.crash_libvirt)
         self.libvirtd.start()
 

@@ -47,7 +47,7 @@ class Migrating(ClusterTest):
         wait_until(lambda: "pool" in [r["storage"] for r in self.n2.d.get("/storage")], "n2 sees the storage")
         self.wait_linked()
         for n in self.nodes:
-            self.libvirtds[n] = Libvirtd(n.root, n.id, ("ip", "netns", "exec", n.name))
+            self.libvirtds[n] = Libvirtd(n.root, n.id, wrapper=("ip", "netns", "exec", n.name))
             self.addCleanup(self.libvirtds[n].end)
             self.libvirtds[n].start()
 

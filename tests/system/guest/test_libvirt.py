@@ -51,7 +51,7 @@ class Libvirt(ClusterTest):
         with open(self.domain, "w", encoding="utf-8") as f:
             f.write(DOMAIN.format(disk=self.n1.d.path(self.volid)))
         for n in self.nodes:
-            self.libvirtds[n] = Libvirtd(n.root, n.id, ("ip", "netns", "exec", n.name))
+            self.libvirtds[n] = Libvirtd(n.root, n.id, wrapper=("ip", "netns", "exec", n.name))
             self.addCleanup(self.libvirtds[n].end)
             self.libvirtds[n].start()
 
