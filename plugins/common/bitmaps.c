@@ -31,20 +31,24 @@ static bool has_flag(json_object *bitmap, const char *flag)
         return false;
 }
 
+static int drop_one(const ImageDir *dir, const char *image, json_object *bitmap, const char *rel,
+                    struct storaged_error *err)
+{
+        const char *const argv[] = { "qemu-img", "bitmap", "--remove", "--", image, json_get_string(bitmap, "name"),
+                                     NULL };
+
+        return qemu_img_run(dir, argv, "remove a bitmap of", rel, err);
+}
+
 int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel,
                  struct storaged_error *err)
 {
         AUTO_JSON *bitmaps = NULL;
         int r = list(dir, image, rel, &bitmaps, err);
 
-        JSON_EACH (bitmap, bitmaps) {
-                const char *const argv[] = { "qemu-img", "bitmap", "--remove",
-                                             "--",       image,    json_get_string(bitmap, "name"),
-                                             NULL };
-
+        JSON_EACH (bitmap, bitmaps)
                 if (r >= 0 && (which == BITMAPS_ALL || has_flag(bitmap, "in-use")))
-                        r = qemu_img_run(dir, argv, "remove a bitmap of", rel, err);
-        }
+                        r = drop_one(dir, image, bitmap, rel, err);
         return r;
 }
 
@@ -81,6 +85,25 @@ int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const ch
                 if (r >= 0 && !has_flag(bitmap, "in-use"))
                         r = copy_one(dir, bitmap, !json_find_row(present, "name", json_get_string(bitmap, "name")),
                                      from, to, rel, err);
+        return r;
+}
+
+int bitmaps_complete(const ImageDir *dir, const char *lower, const char *to, const char *rel,
+                     struct storaged_error *err)
+{
+        AUTO_JSON *parts = NULL, *bitmaps = NULL;
+        int r = list(dir, lower, rel, &parts, err) ?: list(dir, to, rel, &bitmaps, err);
+
+        JSON_EACH (bitmap, bitmaps)
+                if (has_flag(bitmap, "in-use"))
+                        return -EBUSY;
+        JSON_EACH (bitmap, bitmaps) {
+                json_object *part = json_find_row(parts, "name", json_get_string(bitmap, "name"));
+
+                /* The merge fails if the part is broken, or from before a resize. */
+                if (r >= 0 && part && copy_one(dir, bitmap, false, lower, to, rel, err) < 0)
+                        r = drop_one(dir, to, bitmap, rel, err);
+        }
         return r;
 }
 

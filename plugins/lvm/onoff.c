@@ -53,6 +53,32 @@ static void trim_snapshots(Lvm *l, STORAGED_VOL)
                         layer_trim(l, name, 0);
 }
 
+static int has_bitmaps(void *lvm, const VgLv *lv, const char *snap)
+{
+        (void) snap;
+        return layer_has_bitmaps(lvm, lv->name);
+}
+
+/*
+ * A live snapshot leaves the bitmaps in the frozen layer. libvirt begins new ones in the overlay, and plain QEMU none.
+ * A tool that reads the stopped disk takes the first that it finds for the whole. This never prevents a start.
+ */
+static void gather_bitmaps(Lvm *l, STORAGED_VOL)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) Links *all = NULL;
+        size_t n = 0;
+        int r = 0;
+
+        if (lvm_each_snapshot(l, vol, has_bitmaps, l) <= 0 || lvm_refuse_open(l, vol->name, NULL) < 0 ||
+            links_read(l, vol, &all, &ignored) < 0 || all->why[0])
+                return;
+        for (const Link *k = links_of(all, all->on); r == 0 && k && n++ < all->n; k = links_of(all, k->on))
+                r = layer_complete_bitmaps(l, k->lv, vol->name, &ignored);
+        if (r == 0)
+                (void) chain_drop_old_bitmaps(l, all, &ignored);
+}
+
 /* If the volume is active, so are its snapshots, with the same lock; leave them. */
 static int read_link(void *userdata, const VgLv *lv, const char *snap)
 {
@@ -136,8 +162,10 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
                 r = lvm_each_snapshot(l, vol, walk_link, &w);
         if (r == 0 && template_of(l, vol->name, base))
                 r = template_hold(l, base, err);
-        if (r == 0 && mode == STORAGED_ACTIVATION_EXCLUSIVE)
+        if (r == 0 && mode == STORAGED_ACTIVATION_EXCLUSIVE) {
+                gather_bitmaps(l, vol);
                 trim_snapshots(l, vol);
+        }
         return r;
 }
 

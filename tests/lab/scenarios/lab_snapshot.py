@@ -3,6 +3,7 @@
 """Snapshots of guests of plain QEMU and libvirt, taken and removed while they write."""
 import json
 import os
+import re
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -278,6 +279,18 @@ class Stopped(SnapshotCase):
         self.assertNotIn("nightly", self.run_on(1, f"qemu-img info --backing-chain {disk}"))
         self.assertTrue(after(add, "pvesm snapshot remove $V first"))
         self.assertFalse(after(f"qemu-io -c 'write 0 1M' -c 'sigraise 9' {disk} || true", "pvesm resize $V 2G"))
+
+    def test_an_activation_gathers_the_bitmaps_that_a_live_snapshot_has_left(self):
+        volume, disk, lower = self.alloc(1, 951, "64M"), "/dev/ibm/vm-951-disk-0.qcow2", "/dev/ibm/snap_vm-951-disk-0_first.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
+        self.run_on(1, f"""set -e; pvesm snapshot add {volume} first; pvesm activate {volume}
+            qemu-img bitmap --add {lower} continued; qemu-img bitmap --add {lower} frozen; qemu-io -c 'write 1M 1M' {lower}
+            qemu-img bitmap --add {disk} continued; qemu-io -c 'write 5M 1M' {disk}; pvesm activate {volume}""")
+        self.assertEqual(re.findall(r"^ *name: (\w+)", self.run_on(1, f"qemu-img info --backing-chain {disk}"), re.M), ["continued"])
+        extents = json.loads(self.run_on(1, f"""qemu-nbd --fork -r -f qcow2 -B continued -k /run/nbd {disk}
+            qemu-img map --output=json --image-opts driver=nbd,server.type=unix,server.path=/run/nbd,x-dirty-bitmap=qemu:dirty-bitmap:continued
+            while [ -e /run/nbd ]; do sleep 0.1; done"""))
+        self.assertEqual([e["start"] >> 20 for e in extents if not e["data"]], [1, 5])
 
     def test_internal_snapshots_are_neither_hidden_nor_lost(self):
         volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
