@@ -16,11 +16,15 @@ typedef struct DeadHolder {
 
 typedef struct DeadHolders {
         VEC(DeadHolder) found;
+        StrList leases;   /* their names. An offline node gets no new ones, so only these need to be read again */
+        unsigned changes; /* of the members, after which all have to be read */
 } DeadHolders;
 
 /* Frees the last result. */
 void dead_holders_deinit(DeadHolders *h);
 /* Soon reads the leases, and again from time to time while there are such volumes. */
 void dead_holders_request(Monitor *m);
+/* Soon looks whether the known ones were taken over. */
+void dead_holders_recheck(Monitor *m);
 /* Reads them now. After a failure the last result stays. */
 void job_dead_holders_read(Job *j);

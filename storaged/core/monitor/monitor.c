@@ -118,8 +118,7 @@ static void on_volume(Monitor *m, const DutyEvent *e)
 {
         events_report_volume(m, e->storage, e->action, e->volname);
         storage_watch_touch(m, e->storage);
-        if (m->holders->found.n > 0)
-                dead_holders_request(m);
+        dead_holders_recheck(m);
         if (str_eq(e->action, "repair"))
                 rounds_request_inspection(m);
 }

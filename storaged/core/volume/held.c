@@ -12,6 +12,7 @@
 typedef struct Search {
         held_fn fn;
         void *userdata;
+        StrList *names; /* or NULL */
 } Search;
 
 /* A record that is damaged is reported when its volume is used. */
@@ -26,23 +27,33 @@ static int read_lease(const Paths *p, const Search *s, const char *name)
                 return r == -EBADMSG ? 0 : r;
         if (node && *node)
                 r = s->fn(s->userdata, node, volume);
-        return r >= 0 && partner && *partner ? s->fn(s->userdata, partner, volume) : r;
+        return r >= 0 && partner && *partner ? s->fn(s->userdata, partner, volume) ?: r : r;
 }
 
 /* One at a time: monitoring does this regularly, and there may be thousands. */
 static int search(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
+        const Search *s = data;
+        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = read_lease(&c->paths, data, names.items[i]);
+        if (s->names && s->names->n > 0) {
+                names = *s->names;
+                *s->names = STRLIST_INIT;
+        } else {
+                r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
+        }
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                r = read_lease(&c->paths, s, names.items[i]);
+                if (r > 0 && s->names)
+                        r = strlist_adds(s->names, names.items[i]);
+        }
         return r < 0 ? error_set(err, r, "can't read the leases in %s: %s", c->paths.priv, fs_strerror(r)) : 0;
 }
 
-int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err)
+int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { fn, userdata }, err);
+        return job_aside(j, search, &(Search) { fn, userdata, names }, err);
 }
 
 int held_add_once(StrList *volumes, const char *volume)
@@ -69,12 +80,12 @@ static int add_if_held(void *userdata, const char *node, const char *volume)
 
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
+        return job_each_held_volume(j, NULL, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+        return job_each_held_volume(j, NULL, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
 }
 
 typedef struct Choice {

@@ -10,7 +10,8 @@ int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storage
 
 /* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
 typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
-int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
+/* `names`, unless NULL or empty, selects the leases. Afterwards it has those for which `fn` has returned 1. */
+int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
 /* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */
