@@ -129,6 +129,12 @@ static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                         m->method == METHOD_MIRROR ? " while its guest runs" : "");
         if (r >= 0 && d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
+        if (r >= 0 && d->source.use.guest.owner == GUEST_LIBVIRT && str_eq(d->source.stat.format, "qcow2") &&
+            str_eq(d->plan.format, "raw"))
+                job_log(j,
+                        "warning: a raw disk has no dirty bitmaps, and tools for incremental backups may skip it: "
+                        "check the next backup of guest %s",
+                        d->source.use.guest.id);
         if (r >= 0 && source_needs_lease(&d->source))
                 r = move_do(j, VOLUME_ACTIVATE, d->from, err);
         if (r >= 0)

@@ -202,6 +202,11 @@ class Libvirt(WithLibvirt, DaemonTest):
             self.assertAlmostEqual(os.stat(self.d.path(volid)).st_blocks * 512, needed, delta=2 * MiB)
             self.virsh("destroy", "web")
 
+    def test_a_move_to_raw_warns_of_backups(self):
+        volid = self.d.alloc("one", format="qcow2")
+        self.boot(self.volid, volid)
+        self.assertIn("check the next backup of guest web", self.d.pvesm("move", volid, "two", "--format", "raw", timeout=PATIENCE).out)
+
     def test_running_paused_and_stopped_guests(self):
         second = self.d.alloc("one")
         self.boot(self.volid, second)
