@@ -226,7 +226,8 @@ class Hidden(AccessTest):
         self.d.post("/pools", poolid="lab")
         self.d.put("/pools/lab", storage="st,vault", vms="100,47110")
         self.d.put("/cluster/guests/policy", order="100,47110")
-        os.makedirs(self.root + "/etc/pve/priv/lock/storage-vault")
+        self.lock = self.root + "/etc/pve/priv/lock/storage-vault"
+        os.makedirs(self.lock)
         self.d.put("/cluster/monitor", always=1, delay=0)
         run_round(self.d)
         volumes = [own, foreign, stray]
@@ -261,9 +262,12 @@ class Hidden(AccessTest):
     def shown(self, client, pattern):
         found = {}
         for route in self.routes:
+            if route["path"].endswith("/download"):  # it would wait for the lock
+                os.rmdir(self.lock)
             for params in self.calls(route):
                 if match := re.search(f".{{0,60}}({pattern}).{{0,60}}", self.ask(client, route, params)):
                     found[title(route)] = match[0]
+            os.makedirs(self.lock, exist_ok=True)
         return found
 
     def test_no_answer_names_a_hidden_storage_or_guest(self):
