@@ -67,14 +67,15 @@ static int add_row(json_object *rows, const Guest *g)
                                     n->path,
                                     n->format,
                                     .is_drive = n->is_drive,
-                                    .is_configured = true,
+                                    .is_configured = n->is_configured,
                                     .is_in_snapshot = n->is_in_snapshot,
                                     .is_readonly = n->is_readonly,
                                     .is_cdrom = n->is_cdrom,
                                     .is_shareable = n->is_shareable,
                                     .has_fixed_chain = n->has_fixed_chain };
 
-                if (r >= 0 && n->is_configured)
+                if (r >= 0 &&
+                    (n->is_configured || (n->volid && (n->role == NEED_BACKING || n->role == NEED_DATA_FILE))))
                         r = json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept));
         }
         return r;
@@ -109,7 +110,8 @@ static int watch(Core *c, struct storaged_error *err)
 
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
-        const InventoryQuery query = { INVENTORY_ALL, .part = INVENTORY_BEFORE_LOCK };
+        /* No other node can read what lies below a local image. */
+        const InventoryQuery query = { INVENTORY_ALL, .with_layers = true, .part = INVENTORY_BEFORE_LOCK };
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
         AUTO(inventory_deinit) Inventory v = { 0 };

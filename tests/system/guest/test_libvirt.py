@@ -3,6 +3,7 @@
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -343,6 +344,11 @@ class Libvirt(ClusterTest):
             wait_until(lambda: os.path.exists(f"{self.shared}/priv/storaged/definitions/{node.name}.json"), "it is published")
         define(self.n1)  # a second definition does not make the other one obsolete
         define(self.n2)
+        base, local = d.alloc("pool", 900, size="1M"), self.n2.root + "/overlay.qcow2"
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", d.path(base), local)
+        self.virsh(self.n2, "attach-disk", "web", local, "vdz", "--config", "--subdriver", "qcow2")
+        record = pathlib.Path(self.shared, "priv/storaged/definitions/n2.json")
+        wait_until(lambda: "vm-900-" in record.read_text(), "what lies below its local disk is published")
         self.n2.d.kill()
         self.n2.kill_corosync()
         wait_until(lambda: len(self.n1.online()) == 1, "n2 is offline")
@@ -352,6 +358,7 @@ class Libvirt(ClusterTest):
             said = d.pvesm(*words, check=False)
             self.assertIn("guest web (vda), whose node is down", said.out + said.err, words)
         self.assertTrue(os.path.exists(path))
+        self.assertIn("backing file of vdz", d.pvesm("free", base, check=False).err)
         d.pvesm("free", spare)
         d.pvesm("resize", self.volid, "32M")
 
@@ -360,6 +367,8 @@ class Libvirt(ClusterTest):
         self.n2.start_corosync()
         self.n2.start()
         wait_until(lambda: d.request("GET", "/nodes/n2/workers").status == 200 and self.n2.quorate(), "n2 is back")
+        self.virsh(self.n2, "detach-disk", "web", "vdz", "--config")
+        os.unlink(local)
         d.pvesm("drain", "pool", "--to", "new")
         self.virsh(self.n2, "start", "web")
 
