@@ -21,6 +21,7 @@
 #include "host/guest-process.h"
 #include "wire/json-build.h"
 
+#define MOUNTS_MAX (16u << 20)
 #define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
 #define BUSY_USEC (5 * USEC_PER_SEC)
 #define IDLE_USEC (60 * USEC_PER_SEC) /* QEMU may be installed in another place */
@@ -68,20 +69,28 @@ static int add_file(void *text, const OpenFile *f)
 
 static int add_image(void *text, const OpenFile *f)
 {
-        return strstr(f->path, "/images/") ? add_file(text, f) : 0;
+        return strstr(f->path, "/images/") || str_skip(f->path, "/dev/dm-") ? add_file(text, f) : 0;
 }
 
-static void add_loop_devices(StrBuf *text)
+/* What the kernel has open: the files of loop devices, and the devices that are mounted or that others are built on. */
+static void add_kernel(StrBuf *text)
 {
-        AUTO(globfree) glob_t found = { 0 };
+        AUTO(globfree) glob_t loops = { 0 }, holders = { 0 };
+        AUTO(freep) char *mounts = NULL;
 
-        (void) glob("/sys/block/loop*/loop/backing_file", 0, NULL, &found);
-        for (size_t i = 0; i < found.gl_pathc; i++) {
+        (void) glob("/sys/block/loop*/loop/backing_file", 0, NULL, &loops);
+        for (size_t i = 0; i < loops.gl_pathc; i++) {
                 AUTO(freep) char *path = NULL;
 
-                if (fs_read_file(found.gl_pathv[i], PATH_MAX, &path, NULL) >= 0)
+                if (fs_read_file(loops.gl_pathv[i], PATH_MAX, &path, NULL) >= 0)
                         (void) add_image(text, &(OpenFile) { path });
         }
+        (void) glob("/sys/block/dm-*/holders/*", 0, NULL, &holders);
+        for (size_t i = 0; i < holders.gl_pathc; i++)
+                strbuf_addf(text, " %s", holders.gl_pathv[i]);
+        (void) fs_read_file("/proc/self/mounts", MOUNTS_MAX, &mounts, NULL);
+        for (const char *at = mounts; at && (at = strstr(at, "/dev/mapper/")); at++)
+                strbuf_addf(text, " %.*s", (int) strcspn(at, " "), at);
 }
 
 static int add_process(Sketch *s, pid_t pid)
@@ -114,7 +123,7 @@ static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error
                 if (r >= 0 && parse_u64(*name, &pid) >= 0)
                         r = add_process(s, (pid_t) pid);
         if (s->wants_others)
-                add_loop_devices(&s->others);
+                add_kernel(&s->others);
         if (r >= 0)
                 r = strbuf_error(&s->text) ?: strbuf_error(&s->others);
         return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
@@ -271,7 +280,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         free(p->published);
         p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
         if (r >= 0)
-                duty_want(c, &publish_running_duty, s.text.len > 0 ? BUSY_USEC : IDLE_USEC);
+                duty_want(c, &publish_running_duty, s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
         else if (r != -ECANCELED) /* an outdated record must not answer for this node */
                 (void) job_record_remove(j, RECORD_RUNNING, c->node, NULL, &ignored);
         return r;

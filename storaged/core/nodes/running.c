@@ -54,14 +54,20 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         return json_object_get(json_get(record, "guests"));
 }
 
-bool running_has_name(json_object *guests, const char *volume)
+static bool has_name(json_object *guest, const char *volume)
+{
+        JSON_EACH (need, json_get(guest, "needs"))
+                if (str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""), volid_get_file_name(volume)))
+                        return true;
+        return false;
+}
+
+bool running_has_name(json_object *guests, const char *volume, bool with_others)
 {
         JSON_EACH (guest, guests)
-                JSON_EACH (need, json_get(guest, "needs"))
-                        if (!str_eq(json_get_string(guest, "owner"), guest_owners[GUEST_NONE].name) &&
-                            str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""),
-                                   volid_get_file_name(volume)))
-                                return true;
+                if ((with_others || !str_eq(json_get_string(guest, "owner"), guest_owners[GUEST_NONE].name)) &&
+                    has_name(guest, volume))
+                        return true;
         return false;
 }
 
@@ -74,8 +80,8 @@ int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct stor
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(job_get_core(j)->members, record->name);
 
-                if (m && m->is_online && !m->is_local && running_has_name(json_get(record->data, "guests"), volume) &&
-                    strlist_adds(ret, m->name) < 0)
+                if (m && m->is_online && !m->is_local &&
+                    running_has_name(json_get(record->data, "guests"), volume, false) && strlist_adds(ret, m->name) < 0)
                         return error_oom(err);
         }
         return job_check_stop(j, err);

@@ -13,7 +13,8 @@ bool running_is_late(const Core *c, const char *node);
  * wire/guest.h, as a new reference. NULL: nothing can stand in for the answer.
  */
 json_object *job_running_stand_in(Job *j, const char *node, int error);
-/* Whether one of these guests uses a volume with that file name, on any storage. */
-bool running_has_name(json_object *guests, const char *volume);
+/* Whether one of these guests uses a volume with that file name, on any storage. `with_others`: or a mount or process.
+ */
+bool running_has_name(json_object *guests, const char *volume, bool with_others);
 /* Appends the other online nodes whose records have such a guest. A record that can't be read is left out. */
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);

@@ -31,12 +31,19 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 
 /* --- before a lease or a change */
 
-/* Whether a node whose storaged is silent has published that no guest there uses the volume without a lease. */
+/*
+ * Whether a node whose storaged is silent has published that nothing there uses the volume without a lease. Its record
+ * may be outdated. That is good enough to start a guest, but not to change a volume that no lock of LVM protects.
+ */
 static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error)
 {
-        AUTO_JSON *guests = job_running_stand_in(j, node, error);
+        bool is_change = volume_op_has(v->op, OP_WRITES);
+        AUTO_JSON *guests = NULL;
 
-        return guests && !running_has_name(guests, v->volname);
+        if (is_change && unleased_can_be_active(v->core, config_find(v->core->config, v->storage)))
+                return false;
+        guests = job_running_stand_in(j, node, error);
+        return guests && !running_has_name(guests, v->volname, true);
 }
 
 /*
