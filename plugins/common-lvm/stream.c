@@ -5,8 +5,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
+#include "base/str.h"
 #include "common-lvm/store.h"
 
 /* An LV as the host's copy engine takes it. */
@@ -54,13 +58,41 @@ static int lv_disk_open(LvDisk *d, const Lvm *l, const char *name, const char *f
 
 /* --- export */
 
+/* The sectors that this node has written to the device, by the kernel's count; 0 if it does not tell. */
+static uint64_t count_written(const char *device)
+{
+        AUTO(fclosep) FILE *f = NULL;
+        uint64_t sectors = 0;
+        struct stat st;
+        char path[64];
+
+        if (stat(device, &st) < 0)
+                return 0;
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(st.st_rdev), minor(st.st_rdev));
+        f = fopen(path, "re");
+        return f && fscanf(f, "%*u %*u %*u %*u %*u %*u %" SCNu64, &sectors) == 1 ? sectors : 0;
+}
+
 int lvm_export_data(Lvm *l, const char *name, const char *format, int fd, struct storaged_error *err)
 {
         AUTO(lv_disk_close) LvDisk d;
         struct storaged_stream s = STREAM_OF(l->storage, fd);
+        AUTO(freep) char *volid = NULL;
         int r = lv_disk_open(&d, l, name, format, O_RDONLY, err);
+        uint64_t written;
 
-        return r < 0 ? r : l->host->stream_send(l->host->handle, &s, &d.disk, err);
+        if (d.disk.fd >= 0) /* earlier writes that are still in the page cache must not count */
+                (void) fdatasync(d.disk.fd);
+        written = count_written(d.path);
+        if (r >= 0)
+                r = l->host->stream_send(l->host->handle, &s, &d.disk, err);
+        if (r < 0 || count_written(d.path) == written)
+                return r;
+        /* A guest has written meanwhile, so the stream is a mixture of states. */
+        (void) str_printf(&volid, "%s:%s", l->storage, name);
+        return error_set(err, -ESTALE,
+                         "volume '%s' was activated or changed while this task used it: stop its guest, and try again",
+                         volid ?: name);
 }
 
 /* --- import */
