@@ -91,6 +91,20 @@ int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
 }
 
 /* A note without leases was written while storaged could not be asked, and may be for any volume. */
+static bool keeps_volume(const char *text, const char *volid)
+{
+        AUTO_JSON *note = NULL;
+        json_object *leases;
+
+        if (json_parse(text, strlen(text), &note) < 0)
+                return true;
+        if (json_get_bool(note, "has-run", false)) /* that memory is outdated */
+                return false;
+        leases = json_get(note, "leases");
+        return json_get_uint(note, "time", 0) > 0 ||
+               (leases && strstr(json_text(leases) ?: "", volid_get_file_name(volid)));
+}
+
 static int check_not_saved(const Claim *c, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -100,7 +114,7 @@ static int check_not_saved(const Claim *c, struct storaged_error *err)
                 AUTO(freep) char *note = NULL;
 
                 r = record_load_text(&c->core->paths, RECORD_SAVED_GUEST, names.items[i], &note, err);
-                if (r >= 0 && note && (strstr(note, volid_get_file_name(c->volid)) || strstr(note, "{}")))
+                if (r >= 0 && note && keeps_volume(note, c->volid))
                         return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
                                          c->volid, c->core->node);
         }

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nothing changes, frees or releases a volume behind the back of its guest, also if QEMU takes no image locks."""
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -519,6 +520,23 @@ class Cluster(Refusals, ClusterTest):
             os.kill(self.n3.pid, signal.SIGCONT)
         self.n3.stop()
         only_its_volumes_are_refused()
+        record.write_text(json.dumps({**json.loads(record.read_text()), "boot": "an-earlier-one"}))
+        self.all_refused(self.n1, [("free", self.n1.alloc("pool", 104))], "can't list the guests of node n3")
+
+    def test_a_lease_from_an_earlier_boot_stays_only_for_saved_memory(self):
+        other = self.n1.alloc("pool", 101)
+        for volume in self.volid, other:
+            self.n3.pvesm("activate", volume)
+        for lease in pathlib.Path(self.shared, "priv/storaged/leases/pool").iterdir():
+            lease.write_text(json.dumps({**json.loads(lease.read_text()), "boot": "an-earlier-one"}))
+        wait_until(lambda: self.n1.pvesm("activate", other, check=False).rc == 0, "n1 has learned the boot of n3")
+        note = pathlib.Path(self.n3.root, "var/lib/storaged/saved/web.json")
+        note.parent.mkdir(exist_ok=True)
+        for saved in {"leases": {self.volid: 1}}, {"leases": {}, "time": 1}:
+            note.write_text(json.dumps(saved))
+            self.all_refused(self.n1, [("activate", self.volid)], "is active on node 'n3'")
+        note.write_text(json.dumps({"leases": {self.volid: 1}, "has-run": True}))
+        self.n1.pvesm("activate", self.volid)
 
     def test_a_migration_is_not_ended_under_the_running_guest(self):
         self.n1.pvesm("activate", self.volid)
