@@ -66,7 +66,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
         d->guest = g;
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
         d->measured_limit = 0;
-        d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = false;
+        d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
         d->alert[0] = '\0';
         if (g)
                 thin_look_at(g, now_usec());
@@ -191,6 +191,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         d->is_cached = json_get_bool(row, "cached", false);
         d->is_policy_known |= json_get(row, "never-pauses") != NULL;
         d->never_pauses = json_get_bool(row, "never-pauses", d->never_pauses);
+        d->is_raw = json_get_bool(row, "raw", d->is_raw);
 }
 
 /* The images have grown on the source since they were measured here. */

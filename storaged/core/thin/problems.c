@@ -14,7 +14,14 @@ static void check_disk(Problems *list, const ThinDisk *d)
         const char *guest = d->guest->process.id;
         Problem p = { .storage = d->storage->id, .alarm = { .name = ALARM, .detail = d->volname } };
 
-        if (thin_disk_is_unsafe(d)) {
+        if (d->is_raw) {
+                p.code = "THIN_DISK_UNSAFE";
+                p.severity = SEVERITY_ERROR;
+                p.remedy = "detach it before the guest writes to it, and attach it as qcow2";
+                problem_add(list, &p,
+                            "guest %s has thin disk %s:%s as a raw disk, so its first write can destroy the image",
+                            guest, p.storage, d->volname);
+        } else if (thin_disk_is_unsafe(d)) {
                 p.code = "THIN_DISK_UNSAFE";
                 p.severity = SEVERITY_ERROR;
                 p.remedy = "start the guest without werror or error_policy, or move the disk to a raw volume";

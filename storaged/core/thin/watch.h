@@ -62,6 +62,7 @@ typedef struct ThinDisk {
         bool is_written;                    /* by its guest, or it may be at any time */
         bool is_drive;                      /* its guest has reported it as one, unlike the target of a mirror */
         bool is_cached;                     /* its guest writes through the page cache */
+        bool is_raw;                        /* its guest has the image itself as a disk, header and all */
         bool is_policy_known, never_pauses; /* see Need */
         bool is_behind;                     /* the device is suspended, or shorter than its volume */
         char *failure;                      /* why it could not grow; or NULL */

@@ -116,6 +116,7 @@ static int add_drive(Qmp *q, json_object *block, json_object *node, json_object 
             json_add_bool01(row, "cached",
                             !json_get_bool(json_get(json_get(block, "inserted"), "cache"), "direct", false)) < 0 ||
             json_add_bool01(row, "never-pauses", fill_never_pauses(block)) < 0 ||
+            json_add_bool01(row, "raw", str_eq(json_get_string(medium, "drv"), "raw")) < 0 ||
             json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
                 return -ENOMEM;
         return threshold == 0 ? 0 : qmp_call(q, "block-set-write-threshold", args, NULL, err) ?: json_add_string(row, "alert", name);

@@ -111,12 +111,14 @@ class Growth(ThinCase):
         self.refused(1, "virsh create " + guest.domain("error_policy='report'"), "remove that attribute")
         self.refused(1, f"sed -i \"s/type='qcow2'/type='raw'/\" {guest.domain()} && virsh create {guest.domain()}", "set type='qcow2'")
         self.run_on(1, "virsh create --paused " + guest.domain("error_policy='stop'"))
-        plugged = self.filler(113, 1)
+        plugged, as_raw = self.filler(113, 1), self.filler(135, 1)
         self.addCleanup(self.run_on, 1, f"virsh destroy {guest.name}")
         (guest.share / "disk.xml").write_text(f"<disk type='block'><driver type='qcow2' cache='none' error_policy='ignore'/>"
                                               f"<source dev='{plugged.disk}'/><target dev='sda' bus='scsi'/></disk>")
         self.run_on(1, f"virsh attach-device {guest.name} /share/disk.xml")
         self.wait_for_problem(1, "THIN_DISK_UNSAFE", plugged.volume)
+        self.run_on(1, f"virsh attach-disk {guest.name} {as_raw.disk} sdb --targetbus scsi")
+        self.wait_for_problem(1, "THIN_DISK_UNSAFE", as_raw.volume + " as a raw disk")
 
     def test_the_target_of_a_merge_grows_with_the_guests_layer(self):
         guest = self.filler(114, 100, size="1G", burst=8)

@@ -39,7 +39,9 @@ static int admit_disk(virDomain *domain, const char *slot, json_object *row)
                 return 0; /* we are asked again */
         DISK_EACH (disk, doc)
                 if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0)
-                        return json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk));
+                        return json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk))
+                                       ?: json_add_bool01(row, "raw",
+                                                          str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"));
         return 0;
 }
 
