@@ -7,7 +7,7 @@ import tempfile
 import time
 
 import model
-from harness import run
+from harness import run, wait_until
 from model import Violation
 from namespaces import NODES
 from owners import Refused, format_of
@@ -153,7 +153,14 @@ def unrelated_guest_starts(w, n, check, circumstance, surround=contextlib.nullco
 def guest_fails_over(w, is_idle):
     """If no command is at work on its disks, they are read at once: soon the guest would have overwritten what it has lost."""
     guest = w.guest
-    if guest.has_ha and guest.should_run and not w.site.is_on(w.sick) and "typo" not in w.cures and not w.has_local_disk():
+    if not guest.has_ha or not guest.should_run or "typo" in w.cures or w.has_local_disk():
+        return
+    if is_idle and set(w.cures) == {"split"}:  # a shorter split would never show whether HA waits until the node is reset
+        try:
+            wait_until(lambda: guest.look() and set(guest.nodes) - {w.sick}, "the failover", w.patience, 0.5)
+        except AssertionError:
+            raise Violation("fails-over", f"{guest.name} does not run while n{w.sick} is cut off") from None
+    if not w.site.is_on(w.sick):
         guest_writes(w, guest, "fails-over")
         if is_idle:
             insist(2, no_write_is_lost, w)

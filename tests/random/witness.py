@@ -84,7 +84,7 @@ class Witness:
                     self.note(line, LETTERS[report[0] & 3], incarnation, number, has_failed=report[0] & 0x40)
         except BlockingIOError:
             return True
-        except ConnectionResetError:
+        except ConnectionError:  # its node has lost its power
             pass
         line.socket.close()
         return False
