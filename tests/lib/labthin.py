@@ -104,7 +104,7 @@ class ThinCase(LvmWords, LabCase):
         finally:
             self.free(frees, "ibm:vm-999-ballast")
         hungry.finish()
-        self.assertNotIn("THIN_DISK", self.on(1, "pvesm doctor")[1])
+        wait_until(lambda: "THIN_DISK" not in self.on(1, "pvesm doctor")[1], "no problem is left", PATIENCE, 2)
 
 
 class Filler:

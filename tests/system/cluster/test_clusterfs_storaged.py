@@ -241,7 +241,8 @@ class OnClusterfs(Stories):
             answer = pool.submit(call)
             wait_until(lambda: is_stopped(node.d.pid), "storaged is about to replace the file", 60, 0.01)
             wait_until(lambda: os.path.isdir(os.path.join(other.pve, "priv/lock", lock)), "its lock is seen", 30, 0.01)
-            os.rmdir(os.path.join(other.pve, "priv/lock", lock))
+            for name in {lock, "storage-pool"} & set(os.listdir(other.pve + "/priv/lock")):  # both, until it knows the others' release
+                os.rmdir(os.path.join(other.pve, "priv/lock", name))
             self.assertEqual(meanwhile().status, 200)
             os.kill(node.d.pid, signal.SIGCONT)
             r = answer.result(60)
@@ -260,7 +261,7 @@ class OnClusterfs(Stories):
             self.wait_within(lambda n=n: b"meanwhile" in n.d.config_text(), f"{n.name} has what n2 added", SOON)
             self.assertNotIn(b"iso", n.d.config_text())
         self.stopped_before_the_commit(
-            n3, n2, "storage-pool", lambda: n3.d.request("POST", "/nodes/n3/storage/pool/activate", {"volume": volid}),
+            n3, n2, "storaged-volume-" + volid.replace("/", ":"), lambda: n3.d.request("POST", "/nodes/n3/storage/pool/activate", {"volume": volid}),
             lambda: n2.d.request("POST", "/nodes/n2/storage/pool/activate", {"volume": volid}))
         for n in self.nodes:
             self.wait_within(lambda n=n: self.holders(n, volid) == [("n2", 1)], f"{n.name} knows n2 as the only holder", SOON)
