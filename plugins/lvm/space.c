@@ -214,6 +214,7 @@ typedef struct Listing {
         Lvm *l;
         storaged_volume_fn fn;
         void *userdata;
+        uint64_t bytes; /* of the only volume, by its header; or 0 */
 } Listing;
 
 static int complete_row(void *userdata, const struct storaged_volume *plain)
@@ -230,9 +231,7 @@ static int complete_row(void *userdata, const struct storaged_volume *plain)
                 return to->fn(to->userdata, plain);
         row.space = sum_volume(l, &vol);
         measured = find_measured(l, vg_find(&l->state, vol.name));
-        if (measured) /* QEMU enlarges an image without telling LVM, and a copy of the old size would cut the disk off
-                       */
-                row.bytes = MAX(row.bytes, measured->bytes);
+        row.bytes = MAX(row.bytes, to->bytes ?: measured ? measured->bytes : 0);
         if (template_of(l, vol.name, base)) {
                 template_name_clone(base, vol.name, volname);
                 row.volname = volname;
@@ -261,12 +260,28 @@ int space_list_stamp(void *self, uint64_t *ret, struct storaged_error *err)
         return r;
 }
 
+/* QEMU enlarges an image without telling LVM. 0 if the header can't be read. */
+static uint64_t read_size(Lvm *l, const char *name)
+{
+        Usage *u = follow_state(l);
+        ImageInfo image;
+
+        if (places_read_header(l, NULL, name, &image) == 0)
+                return image.bytes;
+        if (!u || (!u->places.items && places_read(l, false, &u->places, NULL) < 0))
+                return 0;
+        return places_read_header(l, &u->places, name, &image) == 0 ? image.bytes : 0;
+}
+
 int space_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
+        Listing listing = { l, fn, userdata };
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0 && layer_is_thin(l, vol->name))
                 measure(l, vol->name, 0);
-        return r < 0 ? r : lvm_stat(l, vol, complete_row, &(Listing) { l, fn, userdata }, err);
+        if (r == 0 && str_eq(vol->format, "qcow2") && vg_find(&l->state, vol->name))
+                listing.bytes = read_size(l, vol->name);
+        return r < 0 ? r : lvm_stat(l, vol, complete_row, &listing, err);
 }

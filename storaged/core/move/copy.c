@@ -237,6 +237,9 @@ static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct s
                 write.args = move_with(write.args, "source", TEXTS("path", d->from_path, "format", "raw"));
         else
                 write.from = d->from;
+        /* The copy would drop an end that has only zeroes. A raw device may have one that its guest does not see. */
+        if (!write.snapshot && d->source.stat.has_size && str_eq(d->source.stat.format, "qcow2"))
+                write.args = move_with(write.args, "most", json_object_new_uint64(d->source.stat.size));
         move_reach(j, m, PHASE_COPY, get_share(d, state));
         r = pass_run(j, &write, err);
         if (r >= 0)

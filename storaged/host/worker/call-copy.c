@@ -89,6 +89,11 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
 
         source.is_shared = target.is_shared = live_size > 0;
         r = from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream);
+        if (r >= 0 && !from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))
+                return error_set(c->err, -ERANGE,
+                                 "the source is larger than its storage has reported: enlarge it to %" PRIu64
+                                 " bytes with `pvesm resize` first",
+                                 stream.bytes);
         if (live_size > 0)
                 source.size = MIN(source.size, live_size);
         if (r >= 0 && to)

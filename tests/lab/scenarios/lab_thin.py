@@ -191,6 +191,13 @@ class Growth(ThinCase):
         self.assertEqual(self.run_on(1, "lvs --noheadings --units m -o lv_size ibm/vm-134-disk-0").strip(), "64.00m")
         self.run_on(1, "pvesm free ibm:vm-134-disk-0")
 
+    def test_a_move_keeps_the_size_of_a_full_image_that_was_enlarged(self):
+        self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1; pvesm list ibm --vmid 136 | awk 'NR > 1 {print $1}' | xargs -rn1 pvesm free")
+        self.run_on(1, """pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; V=ibm:vm-136-disk-0.qcow2
+            pvesm alloc ibm 136 vm-136-disk-0.qcow2 8M --format qcow2; pvesm activate $V; qemu-img resize /dev/ibm/vm-136-disk-0.qcow2 64M
+            pvesm deactivate $V; pvesm move $V ibm --format raw --delete 1""")
+        self.assertEqual([row["size"] for row in json.loads(self.run_on(1, "pvesm list ibm --vmid 136 --output-format json"))], [64 * MIB])
+
 
 if __name__ == "__main__":
     main()
