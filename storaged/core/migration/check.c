@@ -10,6 +10,8 @@
 #include "core/nodes/node-call.h"
 #include "core/nodes/stream.h"
 
+#define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
+
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
 {
         const Member *member = membership_find(c->members, target);
@@ -82,13 +84,25 @@ static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged
         return r;
 }
 
+/* A guest must be able to leave its node, even if its next backup then has to be a full one. */
+static json_object *read_checkpoints(Job *j, const char *name)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_call(j, "domain-get-checkpoints", name, NULL, &answer, &why);
+
+        if (r >= 0 && strlen(json_text(answer) ?: "") <= CHECKPOINTS_SIZE_MAX)
+                return json_object_get(json_get(answer, "checkpoints"));
+        job_log(j, "warning: its checkpoints can't go along, so its next backup has to be a full one: %s",
+                r < 0 ? why.text : "there are too many");
+        return NULL;
+}
+
 static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
-        AUTO_JSON *backups = NULL;
         char token[STREAM_TOKEN_SIZE];
-        int r = job_domain_read(j, g->name, &d, err)
-                        ?: job_domain_call(j, "domain-get-checkpoints", g->name, NULL, &backups, err);
+        int r = job_domain_read(j, g->name, &d, err);
 
         if (r < 0)
                 return r;
@@ -100,7 +114,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         (void) snprintf(m->target, sizeof(m->target), "%s", target);
         m->uuid = TAKE(d.uuid);
         m->xml = TAKE(d.xml);
-        m->checkpoints = json_object_get(json_get(backups, "checkpoints"));
+        m->checkpoints = read_checkpoints(j, g->name);
         m->is_online = d.is_active;
         m->was_running = d.is_running;
         m->is_transient = !d.is_persistent;
