@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "base/str.h"
 #include "wire/json-rows.h"
 
@@ -88,8 +89,8 @@ int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const ch
         return r;
 }
 
-int bitmaps_complete(const ImageDir *dir, const char *lower, const char *to, const char *rel,
-                     struct storaged_error *err)
+int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,
+                  struct storaged_error *err)
 {
         AUTO_JSON *parts = NULL, *bitmaps = NULL;
         int r = list(dir, lower, rel, &parts, err) ?: list(dir, to, rel, &bitmaps, err);
@@ -97,12 +98,15 @@ int bitmaps_complete(const ImageDir *dir, const char *lower, const char *to, con
         JSON_EACH (bitmap, bitmaps)
                 if (has_flag(bitmap, "in-use"))
                         return -EBUSY;
-        JSON_EACH (bitmap, bitmaps) {
-                json_object *part = json_find_row(parts, "name", json_get_string(bitmap, "name"));
+        JSON_EACH (part, parts) {
+                json_object *bitmap = json_find_row(bitmaps, "name", json_get_string(part, "name"));
 
+                if (r < 0 || now_usec() >= end_usec)
+                        return r ?: -ETIME;
                 /* The merge fails if the part is broken, or from before a resize. */
-                if (r >= 0 && part && copy_one(dir, bitmap, false, lower, to, rel, err) < 0)
+                if (bitmap && copy_one(dir, bitmap, false, lower, to, rel, err) < 0)
                         r = drop_one(dir, to, bitmap, rel, err);
+                r = r ?: drop_one(dir, lower, part, rel, err);
         }
         return r;
 }

@@ -17,9 +17,10 @@ int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice whi
 /* Merges the sound bitmaps into those of `to`, which has the same size, and adds those that it lacks. */
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, STORAGED_ERR);
 /*
- * Merges the bitmaps of a lower layer into those of the same name in `to`. A bitmap that can't be completed is removed
- * from `to`. -EBUSY, before any change: `to` is in use or has crashed.
+ * Moves the bitmaps of a lower layer into those of the same name in `to`. Others are dropped, and so is a bitmap of
+ * `to` that can't be completed. -ETIME after `end_usec`: a later call continues. -EBUSY: `to` is in use or has crashed.
  */
-int bitmaps_complete(const ImageDir *dir, const char *lower, const char *to, const char *rel, STORAGED_ERR);
+int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,
+                  STORAGED_ERR);
 /* Tells the administrator that `action` has ended the volume's bitmaps. */
 void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action);

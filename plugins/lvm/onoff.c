@@ -12,6 +12,7 @@
 #include "lvm/lvm.h"
 
 #define TRIM_USEC (5 * USEC_PER_SEC)
+#define GATHER_USEC (10 * USEC_PER_SEC)
 
 typedef struct ChainWalk {
         Lvm *l;
@@ -61,22 +62,30 @@ static int has_bitmaps(void *lvm, const VgLv *lv, const char *snap)
 
 /*
  * A live snapshot leaves the bitmaps in the frozen layer. libvirt begins new ones in the overlay, and plain QEMU none.
- * A tool that reads the stopped disk takes the first that it finds for the whole. This never prevents a start.
+ * A tool that reads the stopped disk takes the first that it finds for the whole. The guest's start waits for this, so
+ * the rest is left to the next one. The oldest layer comes first, because libvirt accepts no gap.
  */
 static void gather_bitmaps(Lvm *l, STORAGED_VOL)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
+        uint64_t end = now_usec() + GATHER_USEC;
         AUTO(freep) Links *all = NULL;
+        const Link *chain[LINKS_MAX];
         size_t n = 0;
         int r = 0;
 
         if (lvm_each_snapshot(l, vol, has_bitmaps, l) <= 0 || lvm_refuse_open(l, vol->name, NULL) < 0 ||
             links_read(l, vol, &all, &ignored) < 0 || all->why[0])
                 return;
-        for (const Link *k = links_of(all, all->on); r == 0 && k && n++ < all->n; k = links_of(all, k->on))
-                r = layer_complete_bitmaps(l, k->lv, vol->name, &ignored);
-        if (r == 0)
-                (void) chain_drop_old_bitmaps(l, all, &ignored);
+        for (const Link *k = links_of(all, all->on); k && n < all->n; k = links_of(all, k->on))
+                chain[n++] = k;
+        while (r == 0 && n > 0)
+                r = layer_raise_bitmaps(l, chain[--n]->lv, vol->name, end, &ignored);
+        if (r == -ETIME)
+                l->host->log(l->host->handle, STORAGED_LOG_WARNING,
+                             "volume %s:%s still has dirty bitmaps in its snapshots: until further activations have "
+                             "gathered them, back it up only while its guest runs",
+                             l->storage, vol->name);
 }
 
 /* If the volume is active, so are its snapshots, with the same lock; leave them. */

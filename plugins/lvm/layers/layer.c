@@ -170,11 +170,11 @@ int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, struct storaged
         return layer_has_bitmaps(l, from) ? bitmaps_copy(&l->dir, source, target, from, err) : 0;
 }
 
-int layer_complete_bitmaps(Lvm *l, const char *lower, const char *to, struct storaged_error *err)
+int layer_raise_bitmaps(Lvm *l, const char *lower, const char *to, uint64_t end_usec, struct storaged_error *err)
 {
         char source[IMAGE_NAME_MAX], target[IMAGE_NAME_MAX];
 
         (void) snprintf(source, sizeof(source), THIN_IMAGE_ALONE, l->vg, lower);
         (void) snprintf(target, sizeof(target), THIN_IMAGE_ALONE, l->vg, to);
-        return layer_has_bitmaps(l, lower) ? bitmaps_complete(&l->dir, source, target, to, err) : 0;
+        return layer_has_bitmaps(l, lower) ? bitmaps_raise(&l->dir, source, target, to, end_usec, err) : 0;
 }
