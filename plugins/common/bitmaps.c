@@ -75,6 +75,24 @@ static int copy_one(const ImageDir *dir, json_object *bitmap, bool is_new, const
         return qemu_img_run(dir, argv, "copy a bitmap of", rel, err);
 }
 
+/* QEMU 7.2 exits with 0 if it has no room to store the bitmaps. */
+static int check_copies(const ImageDir *dir, json_object *bitmaps, const char *to, const char *rel,
+                        struct storaged_error *err)
+{
+        AUTO_JSON *copies = NULL;
+        int r = list(dir, to, rel, &copies, err);
+
+        JSON_EACH (bitmap, bitmaps) {
+                json_object *copy = json_find_row(copies, "name", json_get_string(bitmap, "name"));
+
+                if (r < 0 || has_flag(bitmap, "in-use") || (copy && !has_flag(copy, "in-use")))
+                        continue;
+                bitmaps_warn_of_end(dir, rel, "lack of space");
+                return bitmaps_drop(dir, to, BITMAPS_ALL, rel, err);
+        }
+        return r;
+}
+
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, struct storaged_error *err)
 {
         AUTO_JSON *bitmaps = NULL, *present = NULL;
@@ -86,7 +104,7 @@ int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const ch
                 if (r >= 0 && !has_flag(bitmap, "in-use"))
                         r = copy_one(dir, bitmap, !json_find_row(present, "name", json_get_string(bitmap, "name")),
                                      from, to, rel, err);
-        return r;
+        return r ?: check_copies(dir, bitmaps, to, rel, err);
 }
 
 int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,

@@ -15,6 +15,8 @@
 
 #define SCAN_SPEEDUP 32 /* without a new backing file, qemu-img rebase also reads the holes, about this much faster */
 
+#define BITMAPS_ROOM (UINT64_C(256) << 20) /* QEMU stores them all anew before it frees the old ones */
+
 typedef struct Merge {
         Lvm *l;
         STORAGED_VOL;
@@ -126,6 +128,8 @@ static int commit(const Merge *m, const char *child, struct storaged_error *err)
         r = r ?: allow_size_of(m, child, err);
         r = r ?: layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err);
         r = r ?: copy_with_room(m, run_commit, child, m->snapshot->lv, err);
+        if (r == 0 && layer_has_bitmaps(m->l, child)) /* without room they end, and the merge goes on */
+                (void) make_room(m->l, m->snapshot->lv, MAX(m->l->thin_step, BITMAPS_ROOM), NULL);
         r = r ?: layer_copy_bitmaps(m->l, child, m->snapshot->lv, err);
         r = r ?: replace_layer(m->l, m->vol, child, m->snapshot->lv, err);
         if (r == 0)

@@ -280,6 +280,14 @@ class Stopped(SnapshotCase):
         self.assertTrue(after(add, "pvesm snapshot remove $V first"))
         self.assertFalse(after(f"qemu-io -c 'write 0 1M' -c 'sigraise 9' {disk} || true", "pvesm resize $V 2G"))
 
+    def test_a_merge_makes_room_for_the_bitmaps(self):
+        volume, disk = self.alloc(1, 952, "1T"), "/dev/ibm/vm-952-disk-0.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
+        info = self.run_on(1, f"""V={volume}; pvesm snapshot add $V first; pvesm activate $V
+            for name in a b c; do qemu-img bitmap --add {disk} $name; done
+            qemu-io -c 'write 0 4k' -c 'write 600G 4k' {disk}; pvesm snapshot remove $V first; pvesm activate $V; qemu-img info {disk}""")
+        self.assertEqual((sorted(re.findall(r"^ *name: (\w+)", info, re.M)), "in-use" in info), (["a", "b", "c"], False))
+
     def test_an_activation_gathers_the_bitmaps_that_a_live_snapshot_has_left(self):
         volume, disk, lower = self.alloc(1, 951, "64M"), "/dev/ibm/vm-951-disk-0.qcow2", "/dev/ibm/snap_vm-951-disk-0_first.qcow2"
         self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
