@@ -58,7 +58,7 @@ static bool spares_storage(const Core *c, const StorageConfig *s, const char *vo
 
         if (storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS))
                 return scope != LOCK_STORAGE;
-        if (scope != LOCK_ACTIVATION || !storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS))
+        if (scope > LOCK_ACTIVATION || !storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS))
                 return false;
         if (!str_ends_with(volname, ".qcow2"))
                 return true;
@@ -92,7 +92,8 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                 r = add_names(ret, &storages, volname_canonical(volname));
         if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed(c))))
                 return r;
-        return add_names(ret, &storages, NULL) ?: group_name_lock(c, storage, volname, &ret->device);
+        return add_names(ret, &storages, NULL)
+                       ?: group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
 
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,

@@ -6,6 +6,7 @@
 #define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
 
 enum lock_scope {
+        LOCK_RELEASE,    /* like the next, but a whole LUN stays free: only a new holder can clash with its other ids */
         LOCK_ACTIVATION, /* its lease and its devices, but not its data */
         LOCK_VOLUME,     /* also its data; on most types, other volumes need not wait */
         LOCK_STORAGE,    /* also the names of the storage's volumes, and the metadata of its group */

@@ -48,7 +48,7 @@ static inline bool volume_op_has(const VolumeOp *op, unsigned flag)
 static inline enum lock_scope volume_op_get_scope(const VolumeOp *op)
 {
         if (volume_op_has(op, OP_LEASED))
-                return LOCK_ACTIVATION;
+                return op == &volume_ops[VOLUME_DEACTIVATE] ? LOCK_RELEASE : LOCK_ACTIVATION;
         return volume_op_has(op, OP_VOLUME) && !volume_op_has(op, OP_ENDS_VOLUME | OP_GIVES_VOLUME | OP_COUNTS)
                        ? LOCK_VOLUME
                        : LOCK_STORAGE;
