@@ -275,6 +275,7 @@ class Libvirt(LibvirtCase):
 
     def test_a_new_owner_replaces_a_copy_that_it_could_not_remove_before(self):
         self.add()
+        self.wait(lambda: self.results(self.n1, "hastart"), "HA has seen it run")  # an earlier end would be a failed start
         self.n1.virsh("destroy", "web")
         self.wait_stopped()
         self.n2.d.stop()
