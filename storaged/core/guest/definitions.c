@@ -14,6 +14,7 @@
 #include "core/job/record.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
+#define SILENCE_USEC (30 * USEC_PER_SEC)
 #define DELAY_USEC USEC_PER_SEC /* after a change of the cluster or its storages */
 
 /* A daemon in another place shows by what it has created since the boot. */
@@ -81,6 +82,24 @@ static int add_row(json_object *rows, const Guest *g)
         return r;
 }
 
+/* A storage that does not answer hides the layers of images, so those that were known stay. */
+static int keep_layers(json_object *rows, json_object *old_rows)
+{
+        JSON_EACH (row, rows) {
+                json_object *old = json_find_row(old_rows, "uuid", json_get_string(row, "uuid") ?: "");
+                json_object *needs = json_get(row, "needs");
+
+                JSON_EACH (need, json_get(old, "needs")) {
+                        const char *volid = json_get_string(need, "volume");
+
+                        if (needs && volid && !json_get_bool(need, "configured", false) &&
+                            !json_find_row(needs, "volume", volid) && json_push(needs, json_object_get(need)) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
+
 static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source;
@@ -128,6 +147,10 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         INVENTORY_EACH (g, &v)
                 if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
                         r = error_oom(err);
+        if (r >= 0 && v.lacks_layers) {
+                r = keep_layers(rows, json_get(old, "guests")) < 0 ? error_oom(err) : 0;
+                duty_want(c, &definitions_duty, SILENCE_USEC);
+        }
         if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
                 return r;
         if (json_count_rows(rows) > 0)

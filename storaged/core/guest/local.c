@@ -542,13 +542,16 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
 
                 for (n = 1; n < HEADERS_BATCH && first + n < images.n && by_storage(batch, batch + n) == 0;)
                         n++;
-                if (str_eq(silent, batch->storage) || is_unresponsive(job_get_core(j), batch->storage))
+                if (str_eq(silent, batch->storage) || is_unresponsive(job_get_core(j), batch->storage)) {
+                        l->found.lacks_layers = true;
                         continue;
+                }
                 r = read_headers(j, l, batch, n, err);
                 if (r == -ETIMEDOUT) {
                         log_warning("can't read the headers of the images on storage '%s': %s", batch->storage,
                                     err->text);
                         silent = batch->storage;
+                        l->found.lacks_layers = true;
                         r = 0;
                 }
         }
@@ -710,6 +713,7 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
                 l = (Local) { .query = q };
                 r = collect(j, &l, err);
         }
+        ret->lacks_layers |= l.found.lacks_layers;
         INVENTORY_EACH (g, &l.found) {
                 if (r >= 0 && !g->node)
                         r = str_printf(&g->node, "%s", job_get_core(j)->node);

@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/guest/definitions.h"
 #include "core/guest/inventory.h"
 #include "core/guest/volumes.h"
 #include "core/job/record.h"
@@ -275,8 +276,10 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 p->doubts_all = false;
         }
         r = take_sketch(j, p, &s, err);
-        if (r >= 0 && !str_eq(p->published, s.text.data ?: ""))
+        if (r >= 0 && !str_eq(p->published, s.text.data ?: "")) {
                 r = write_record(j, s.text.len > 0, err);
+                duty_want(c, &definitions_duty, BUSY_USEC); /* an image may have been made or rebased for this start */
+        }
         free(p->published);
         p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
         if (r >= 0)
