@@ -7,6 +7,9 @@
 #include "base/str.h"
 #include "wire/json-rows.h"
 
+#define EFFORT_MAX_GIB (128u << 10) /* 11 bitmaps of a disk of 1 TiB, or 31 of one of 100 GiB */
+#define PROCESS_GIB 32              /* starting a process costs about as much as a bitmap of this size */
+
 /* *ret is a new reference to [{"name", "granularity", "flags"}], or NULL if there are none. */
 static int list(const ImageDir *dir, const char *image, const char *rel, json_object **ret, struct storaged_error *err)
 {
@@ -73,6 +76,21 @@ static int copy_one(const ImageDir *dir, json_object *bitmap, bool is_new, const
         argv[n++] = to;
         argv[n++] = name;
         return qemu_img_run(dir, argv, "copy a bitmap of", rel, err);
+}
+
+int bitmaps_check_few(const ImageDir *dir, const char *image, uint64_t bytes, const char *rel,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *bitmaps = NULL;
+        int r = list(dir, image, rel, &bitmaps, err);
+        size_t n = json_count_rows(bitmaps);
+
+        if (r < 0 || n <= 2 || n * n * ((bytes >> 30) + PROCESS_GIB) <= EFFORT_MAX_GIB)
+                return r;
+        return error_set(err, -E2BIG,
+                         "volume %s:%s has %zu dirty bitmaps, which would take too long to carry over: delete old "
+                         "checkpoints first",
+                         dir->storage, rel, n);
 }
 
 /* QEMU 7.2 exits with 0 if it has no room to store the bitmaps. */
