@@ -223,6 +223,15 @@ static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
         return r >= 0 && ctime != v->source_ctime ? hold_report_void(v->hold, err) : r;
 }
 
+/* Nothing here would show that another node writes to a logical volume. A group with locks refuses by itself. */
+static bool has_unseen_writer(const VolumeJob *v)
+{
+        const Lease *l = &v->records->lease;
+
+        return !json_get(v->args, "snapshot") && lease_is_held(l) && !lease_holds(l, v->core->node) &&
+               unleased_can_be_active(v->core, config_find(v->core->config, v->storage));
+}
+
 /* A running guest, or a node that does not see the hold, may write. Only a file shows whether it has. */
 int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
@@ -237,6 +246,8 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         v->lock = cluster_lock_release(v->lock);
         if (r < 0 && !is_cut_off(r) && !(r == -ETIMEDOUT && shares_its_lock(v)))
                 return r;
+        if (r >= 0 && has_unseen_writer(v))
+                return lease_refuse(&v->records->lease, err);
         may_be_in_use = r < 0 || lease_is_held(&v->records->lease) || v->records->is_shared_disk;
         r = has_files(v) && !json_get(v->args, "snapshot") ? get_ctime(j, v, &v->source_ctime, err) : 0;
         if (r < 0 || !may_be_in_use)
