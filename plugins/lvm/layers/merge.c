@@ -168,6 +168,17 @@ static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
                                                                         : 0;
 }
 
+/* A rebase skips data that is equal, so it would not mark all that the snapshot's bitmaps have. */
+static int raise_bitmaps(const Merge *m, const char *child, struct storaged_error *err)
+{
+        int r = lvm_refuse_open(m->l, child, err);
+
+        if (r < 0)
+                return r;
+        r = layer_raise_bitmaps(m->l, m->snapshot->lv, child, UINT64_MAX, err);
+        return r == -EBUSY ? 0 : r; /* those of the child are broken anyway */
+}
+
 static int merge(const Merge *m, const char *last, struct storaged_error *err)
 {
         int r = pull_others(m, last, err);
@@ -175,7 +186,7 @@ static int merge(const Merge *m, const char *last, struct storaged_error *err)
         if (r == 0 && last && prefers_commit(m, last))
                 return commit(m, last, err);
         if (r == 0 && last)
-                r = pull(m, last, err);
+                r = raise_bitmaps(m, last, err) ?: pull(m, last, err);
         r = r ?: lvm_before(m->l, "snapshot.detached", err);
         return r ?: replace_drop(m->l, m->vol, m->snapshot->lv, err);
 }

@@ -280,6 +280,21 @@ class Stopped(SnapshotCase):
         self.assertTrue(after(add, "pvesm snapshot remove $V first"))
         self.assertFalse(after(f"qemu-io -c 'write 0 1M' -c 'sigraise 9' {disk} || true", "pvesm resize $V 2G"))
 
+    def dirty_mib(self, disk, bitmap):
+        extents = json.loads(self.run_on(1, f"""qemu-nbd --fork -r -f qcow2 -B {bitmap} -k /run/nbd {disk}
+            qemu-img map --output=json --image-opts driver=nbd,server.type=unix,server.path=/run/nbd,x-dirty-bitmap=qemu:dirty-bitmap:{bitmap}
+            while [ -e /run/nbd ]; do sleep 0.1; done"""))
+        return [e["start"] >> 20 for e in extents if not e["data"]]
+
+    def test_a_rebase_keeps_the_snapshots_part_of_a_bitmap(self):
+        volume, disk, lower = "ibm:vm-953-disk-0.qcow2", "/dev/ibm/vm-953-disk-0.qcow2", "/dev/ibm/snap_vm-953-disk-0_first.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}; pvesm set ibm --thin 1")
+        self.run_on(1, f"""V={volume}; pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; pvesm alloc ibm 953 vm-953-disk-0.qcow2 16M --format qcow2
+            pvesm snapshot add $V first; pvesm activate $V
+            qemu-img bitmap --add {lower} nightly; qemu-io -c 'write -P 0 1M 1M' {lower}; qemu-img bitmap --add {disk} nightly
+            pvesm deactivate $V; pvesm snapshot remove $V first; pvesm activate $V""")
+        self.assertEqual(self.dirty_mib(disk, "nightly"), [1])
+
     def test_a_merge_makes_room_for_the_bitmaps(self):
         volume, disk = self.alloc(1, 952, "1T"), "/dev/ibm/vm-952-disk-0.qcow2"
         self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
@@ -297,10 +312,7 @@ class Stopped(SnapshotCase):
             qemu-img bitmap --add {lower} continued; qemu-img bitmap --add {lower} frozen; qemu-io -c 'write 1M 1M' {lower}
             qemu-img bitmap --add {disk} continued; qemu-io -c 'write 5M 1M' {disk}; pvesm activate {volume}""")
         self.assertEqual(re.findall(r"^ *name: (\w+)", self.run_on(1, f"qemu-img info --backing-chain {disk}"), re.M), ["continued"])
-        extents = json.loads(self.run_on(1, f"""qemu-nbd --fork -r -f qcow2 -B continued -k /run/nbd {disk}
-            qemu-img map --output=json --image-opts driver=nbd,server.type=unix,server.path=/run/nbd,x-dirty-bitmap=qemu:dirty-bitmap:continued
-            while [ -e /run/nbd ]; do sleep 0.1; done"""))
-        self.assertEqual([e["start"] >> 20 for e in extents if not e["data"]], [1, 5])
+        self.assertEqual(self.dirty_mib(disk, "continued"), [1, 5])
 
     def test_internal_snapshots_are_neither_hidden_nor_lost(self):
         volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
