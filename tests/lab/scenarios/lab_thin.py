@@ -191,6 +191,15 @@ class Growth(ThinCase):
         self.assertEqual(self.run_on(1, "lvs --noheadings --units m -o lv_size ibm/vm-134-disk-0").strip(), "64.00m")
         self.run_on(1, "pvesm free ibm:vm-134-disk-0")
 
+    def test_a_full_image_that_is_defined_as_raw_is_refused(self):
+        libvirt.up(self.lab)
+        self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1; pvesm free ibm:vm-137-disk-0.qcow2")
+        self.run_on(1, """pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; pvesm alloc ibm 137 vm-137-disk-0.qcow2 8M --format qcow2
+            echo "<domain type='qemu'><name>full</name><memory unit='MiB'>16</memory><os><type>hvm</type></os><devices><disk type='block'>
+                  <driver type='raw'/><source dev='/dev/ibm/vm-137-disk-0.qcow2'/><target dev='vda'/></disk></devices></domain>" > /run/full.xml""")
+        self.refused(1, "virsh create /run/full.xml", "set type='qcow2'")
+        self.assertNotIn("lease", self.run_on(1, "pvesm holders ibm:vm-137-disk-0.qcow2"))
+
     def test_a_move_keeps_the_size_of_a_full_image_that_was_enlarged(self):
         self.addCleanup(self.run_on, 1, "pvesm set ibm --thin 1; pvesm remove files")
         self.run_on(1, """pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; V=ibm:vm-136-disk-0.qcow2
