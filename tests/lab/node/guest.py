@@ -73,8 +73,10 @@ def pid_of(name):
 
 def qmp(name, command, words=None):
     with socket.socket(socket.AF_UNIX) as s:
-        s.settimeout(30)
+        # With Python's own timeout, connect() would fail at once while storaged waits at the same monitor.
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", 30, 0))
         s.connect(file_of(name, "qmp"))
+        s.settimeout(30)
         lines = s.makefile("rw")
         lines.readline()  # the greeting
         for verb, arguments in (("qmp_capabilities", {}), (command, words or {})):
