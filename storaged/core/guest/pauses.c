@@ -33,16 +33,6 @@ static bool may_be_paused(const Inventory *guests, const char *id)
         return false;
 }
 
-int pauses_keep(Core *c, const Inventory *guests)
-{
-        if (!c->pauses && !(c->pauses = calloc(1, sizeof(Pauses))))
-                return -ENOMEM;
-        for (size_t i = c->pauses->all.n; i-- > 0;)
-                if (!may_be_paused(guests, c->pauses->all.items[i].guest))
-                        drop(c->pauses, i);
-        return 0;
-}
-
 static Pause *add(Pauses *pauses, const Guest *g)
 {
         Pause p = { strdup(g->id), .first_usec = now_usec(), .since = (uint64_t) time(NULL) };
@@ -51,6 +41,20 @@ static Pause *add(Pauses *pauses, const Guest *g)
                 return &pauses->all.items[pauses->all.n - 1];
         free(p.guest);
         return NULL;
+}
+
+int pauses_keep(Core *c, const Inventory *guests)
+{
+        if (!c->pauses && !(c->pauses = calloc(1, sizeof(Pauses))))
+                return -ENOMEM;
+        for (size_t i = c->pauses->all.n; i-- > 0;)
+                if (!may_be_paused(guests, c->pauses->all.items[i].guest))
+                        drop(c->pauses, i);
+        /* Until pauses_note() has judged it, an alarm from before a restart must not end. */
+        INVENTORY_EACH (g, guests)
+                if (str_eq(g->state, "io-error") && !find(c, g) && !add(c->pauses, g))
+                        return -ENOMEM;
+        return 0;
 }
 
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
