@@ -3,6 +3,7 @@
 #include "core/guest/agent.h"
 
 #include "base/clock.h"
+#include "base/fault.h"
 #include "base/macro.h"
 #include "core/job/helper.h"
 #include "wire/json-rows.h"
@@ -88,15 +89,34 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
-        return job_agent_held_on(j, hold, agent, op, NULL, args, ret, err);
-}
-
-int job_agent_held_on(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest,
-                      json_object *args, json_object **ret, struct storaged_error *err)
-{
         const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
 
-        return call_agent(j, agent, guest, NULL, call, ret, err);
+        return call_agent(j, agent, NULL, NULL, call, ret, err);
+}
+
+static int pass_fault_point(const Guest *guest, const char *when, const char *op, struct storaged_error *err)
+{
+        char point[64];
+        int r;
+
+        (void) snprintf(point, sizeof(point), "guest.%s.%s.%s", guest_owners[guest->owner].name, when, op);
+        r = fault_point(point);
+        return r < 0 ? error_set(err, r, "failed at the fault point %s: %s", point, strerror(-r)) : 0;
+}
+
+int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
+                    struct storaged_error *err)
+{
+        const HelperCall call = {
+                .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
+        };
+        AUTO_JSON *owned = args;
+        int r = !owned || (hold && json_add_bool01(owned, "hold", true) < 0) ? error_oom(err) : 0;
+
+        r = r ?: pass_fault_point(guest, "before", op, err);
+        r = r ?: call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, NULL, call, ret, err);
+        (void) pass_fault_point(guest, "done", op, NULL);
+        return r;
 }
 
 int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,

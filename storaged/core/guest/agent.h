@@ -31,8 +31,9 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
 /* The same, without a guest, in a process that `hold` keeps for the next call. */
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
                    struct storaged_error *err);
-int job_agent_held_on(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest,
-                      json_object *args, json_object **ret, struct storaged_error *err);
+/* An operation that both agents have, in the one for the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
+int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
+                    struct storaged_error *err);
 /* An operation of storaged-libvirt on the guest's disk in that slot, which may be NULL. */
 int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
                       json_object **ret, struct storaged_error *err);

@@ -9,6 +9,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
+#include "core/guest/control.h"
 #include "core/guest/inventory.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
@@ -114,8 +115,16 @@ static int commit(Job *j, const Arrival *a, struct storaged_error *err)
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
+static int note_pause(Job *j, void *arrival, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        ((Arrival *) arrival)->facts.is_held = true;
+        return 0;
+}
+
 static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged_error *err)
 {
+        AUTO(guest_control_deinit) GuestControl control = { &a->guest, PAUSE_MIGRATION };
         const char *id = a->guest.id, *source = a->ticket.source;
         int r = 0;
 
@@ -123,14 +132,13 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
         case ARRIVAL_WAIT:
                 break;
         case ARRIVAL_PAUSE:
-                r = tell_libvirt(j, a, "suspend", NULL, err);
-                a->facts.is_held |= r >= 0;
+                r = job_guest_pause(j, &control, note_pause, a, err);
                 if (r >= 0)
                         log_warning("guest %s: paused until node '%s' says whether it has resumed its own copy", id,
                                     source);
                 break;
         case ARRIVAL_RESUME:
-                r = tell_libvirt(j, a, "resume", NULL, err);
+                r = job_guest_resume(j, &control, err);
                 a->facts.is_held = r < 0 && r != -EALREADY && r != -ESRCH;
                 if (r >= 0)
                         log_warning("guest %s: resumed, because it no longer runs on node '%s'", id, source);
@@ -168,7 +176,7 @@ static int look(Job *j, Arrival *a, struct storaged_error *err)
                 a->source_since_usec = now_usec();
         a->facts.source = source;
         a->facts.source_usec = now_usec() - a->source_since_usec;
-        a->facts.is_running = json_get_bool(here, "running", false);
+        a->facts.is_running = str_eq(json_get_string(here, "status"), "running");
         /* The answer may be late: the guest may have migrated back meanwhile. */
         return is_open(j, a) ? take_step(j, a, arrival_next(&a->facts), err) : 0;
 }
@@ -226,6 +234,7 @@ static int add_duty(Core *c, const Duty *duty, const Ticket *t, const Guest *g)
         if (!a)
                 return -ENOMEM;
         a->ticket = *t;
+        a->guest.owner = GUEST_LIBVIRT;
         if (g && (str_set(&a->guest.id, g->id) < 0 || str_set(&a->guest.uuid, g->uuid) < 0)) {
                 arrival_free(a);
                 return -ENOMEM;

@@ -103,7 +103,7 @@ int job_domain_do(Job *j, const char *name, enum domain_action action, struct st
                 [DOMAIN_START] = "domain-start",
                 [DOMAIN_SHUTDOWN] = "domain-shutdown",
                 [DOMAIN_KILL] = "domain-kill",
-                [DOMAIN_RESUME] = "domain-resume",
+
                 [DOMAIN_UNDEFINE] = "domain-undefine",
                 [DOMAIN_AUTOSTART_ON] = "domain-autostart-on",
                 [DOMAIN_AUTOSTART_OFF] = "domain-autostart-off",

@@ -10,7 +10,7 @@ enum domain_action {
         DOMAIN_START,    /* fine if it is active */
         DOMAIN_SHUTDOWN, /* asks the guest, and does not wait; fine if it is not active */
         DOMAIN_KILL,     /* fine if it is not active, or does not exist */
-        DOMAIN_RESUME,   /* fine if it runs. It leaves a guest with an I/O error paused */
+
         DOMAIN_UNDEFINE, /* keeps its NVRAM and TPM state; fine if it does not exist */
         DOMAIN_AUTOSTART_ON,
         DOMAIN_AUTOSTART_OFF,

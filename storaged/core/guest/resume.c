@@ -15,6 +15,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
+#include "core/guest/control.h"
 #include "core/guest/inventory.h"
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
@@ -164,7 +165,7 @@ static int check_device_size(Job *j, const Guest *g, const Need *disk, struct st
                 return error_set(err, r, "can't read %s: %s", path, strerror(-r));
         if (!json_ensure(question, device, json_object_new_object))
                 return error_oom(err);
-        r = job_agent(j, g->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, "fill", g, question, &answer, err);
+        r = job_guest_agent(j, g, NULL, "fill", TAKE(question), &answer, err);
         end = json_get_uint(json_get(json_get(answer, "disks"), device), "end", 0);
         if (end > strtoull(sectors, NULL, 10) * 512)
                 return error_set(err, -ENOSPC, "volume '%s' is full, and has not grown yet", disk->volid);
@@ -201,40 +202,12 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
 
 /* --- resuming */
 
-/* The migration could end just before our `cont`, which would then start the copy that has stayed behind. */
-static bool is_leaving(const char *status)
-{
-        return status && !str_eq(status, "none") && !str_eq(status, "completed") && !str_eq(status, "failed") &&
-               !str_eq(status, "cancelled");
-}
-
-static int resume(Job *j, const Guest *g, struct storaged_error *err)
-{
-        AUTO(cluster_lock_releasep) ClusterLock *pivot = NULL;
-        AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
-        AUTO_JSON *status = NULL, *migration = NULL;
-        int r;
-
-        if (g->owner == GUEST_LIBVIRT)
-                return job_lock(j, RESUME_PIVOT_LOCK, true, INTERVAL_USEC, &pivot, err)
-                               ?: job_agent(j, AGENT_LIBVIRT, "retry-io", g, NULL, NULL, err);
-        r = job_qmp(j, &hold, g, "query-migrate", NULL, &migration, err);
-        if (r >= 0 && is_leaving(json_get_string(migration, "status")))
-                return error_set(err, -EBUSY, "it is being migrated");
-        if (r >= 0)
-                r = job_qmp(j, &hold, g, "query-status", NULL, &status, err);
-        if (r >= 0 && !str_eq(json_get_string(status, "status"), "io-error"))
-                return error_set(err, -EALREADY, "its state has changed meanwhile");
-        return r < 0 ? r : job_qmp(j, &hold, g, "cont", NULL, NULL, err);
-}
-
 /* Whoever resumes it in our place won't flush first (decision 0076). After a failure, the next look tries again. */
 static void flush(Job *j, const Guest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        enum guest_agent agent = g->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU;
 
-        if (job_agent(j, agent, "stack-flush-all", g, NULL, NULL, &err) < 0)
+        if (job_guest_agent(j, g, NULL, "stack-flush-all", json_object_new_object(), NULL, &err) < 0)
                 log_warning("guest %s: %s", g->id, err.text);
 }
 
@@ -251,7 +224,7 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
                 return OUTCOME_WAITING;
         if (round->mode == RESUME_DRY_RUN || round->only_flushes)
                 return OUTCOME_READY;
-        if (resume(j, g, why) < 0)
+        if (job_guest_resume(j, &(GuestControl) { g, PAUSE_IO_ERROR }, why) < 0)
                 return OUTCOME_WAITING;
         log_info("guest %s: resumed after an I/O error", g->id);
         return OUTCOME_RESUMED;

@@ -7,8 +7,6 @@
 #include "core/storage/storage.h"
 #include "wire/guest.h"
 
-#define RESUME_PIVOT_LOCK "libvirt-pivot" /* of this node: a move is switching the disks of a paused guest */
-
 enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 
 /* Replies with those guests in their order: [{"guest", "state": "resumed", "ready" or "waiting", "reason"?}]. */

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/guest/control.h"
 #include "core/volume/records.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
@@ -94,6 +95,14 @@ int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct 
                         return error_set(err, r, "%s", why.text);
         }
         return 0;
+}
+
+int job_migration_resume(Job *j, const Migration *m, struct storaged_error *err)
+{
+        const Guest guest = { .id = m->name, .uuid = m->uuid, .owner = GUEST_LIBVIRT };
+        int r = job_guest_resume(j, &(GuestControl) { &guest, PAUSE_MIGRATION }, err);
+
+        return r == -EALREADY ? 0 : r;
 }
 
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err)

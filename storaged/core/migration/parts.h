@@ -20,6 +20,8 @@ int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *m
                       struct storaged_error *err);
 /* For all its tickets. One that was decided the other way, has lost its lease or is a later one is left alone. */
 int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err);
+/* Resumes this node's copy, unless it runs or an I/O error has paused it. */
+int job_migration_resume(Job *j, const Migration *m, struct storaged_error *err);
 /* Waits for a while until the decided tickets are gone. MIGRATE_E_UNSETTLED: some are left. */
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err);
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err);

@@ -194,7 +194,7 @@ static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
         if (r < 0 || d.is_running)
                 return r;
         r = before_resume(j, m, err);
-        return r < 0 || !m->was_running ? r : job_domain_do(j, m->name, DOMAIN_RESUME, err);
+        return r < 0 || !m->was_running ? r : job_migration_resume(j, m, err);
 }
 
 /* RECEIVE_E_REFUSED with `err`: the journal is gone, and so is the copy. */

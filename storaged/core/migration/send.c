@@ -391,7 +391,7 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
         if (r < 0 && r != -ESRCH)
                 return r;
         tell_end(j, m); /* first, since its QEMU may have locked the images */
-        r = d.is_active && !d.is_running ? job_domain_do(j, m->name, DOMAIN_RESUME, err) : 0;
+        r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
         if (r >= 0)
                 r = job_migration_decide(j, m, MIGRATE_ABORT, err);
         return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_RESTORING, err);

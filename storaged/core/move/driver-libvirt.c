@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
-#include "core/guest/resume.h"
+#include "core/guest/control.h"
 #include "core/move/driver.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
@@ -76,10 +76,11 @@ static int act(Job *j, const MoveDisk *d, const char *op, uint64_t speed, struct
         return r;
 }
 
-static int note_pause(Job *j, Move *m, bool is_paused, struct storaged_error *err)
+static int note_pause(Job *j, void *move, struct storaged_error *err)
 {
-        m->disks[0]->notes.was_paused = true;
-        m->disks[0]->notes.is_paused = is_paused;
+        Move *m = move;
+
+        m->disks[0]->notes.was_paused = m->disks[0]->notes.is_paused = true;
         return move_save(j, m, err);
 }
 
@@ -253,7 +254,7 @@ static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct
         return move_save(j, m, err);
 }
 
-static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
+static int settle_under(Job *j, Move *m, GuestControl *control, enum move_side *ret, struct storaged_error *err)
 {
         int r = 0;
 
@@ -262,8 +263,16 @@ static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *e
         if (r < 0 || !m->disks[0]->notes.is_paused)
                 return r;
         /* If it was started again meanwhile, a pause is not ours. */
-        r = guest_process_has_ended(m->disks[0]->source.use.json, 0) ? 0 : act(j, m->disks[0], "resume", 0, err);
-        return r < 0 && r != -EALREADY && r != -ESRCH ? r : note_pause(j, m, false, err);
+        r = guest_process_has_ended(m->disks[0]->source.use.json, 0) ? 0 : job_guest_resume(j, control, err);
+        if (r < 0 && r != -EALREADY && r != -ESRCH)
+                return r;
+        m->disks[0]->notes.is_paused = false;
+        return move_save(j, m, err);
+}
+
+static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
+{
+        return settle_under(j, m, &(GuestControl) { &m->disks[0]->source.use.guest, PAUSE_MOVE }, ret, err);
 }
 
 static int check_copy(Job *j, const MoveDisk *d, struct storaged_error *err)
@@ -294,21 +303,17 @@ static int act_on_copy(Job *j, const MoveDisk *d, const char *op, struct storage
 
 static int complete(Job *j, Move *m, struct storaged_error *err)
 {
+        AUTO(guest_control_deinit) GuestControl control = { &m->disks[0]->source.use.guest, PAUSE_MOVE };
         enum move_side sides[MOVE_DISKS_MAX];
-        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(domain_deinit) Domain domain = { 0 };
-        /* Or one move could resume the guest in the middle of another one's switch. */
-        int r = job_lock(j, RESUME_PIVOT_LOCK, true, 10 * END_WAIT_USEC, &lock, err);
+        int r = job_guest_await_turn(j, &control, err);
 
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
                 r = act_on_copy(j, d, "speed", err); /* no limit: the guest waits for the rest of the copy */
         if (r >= 0)
-                r = read_domain(j, m->disks[0], &domain, err);
-        if (r >= 0 && str_eq(domain.guest.state, "running"))
-                r = note_pause(j, m, true, err) ?: act(j, m->disks[0], "suspend", 0, err);
+                r = job_guest_pause(j, &control, note_pause, m, err);
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
                 r = act_on_copy(j, d, "pivot", err);
-        return r < 0 ? r : settle(j, m, sides, err);
+        return r < 0 ? r : settle_under(j, m, &control, sides, err);
 }
 
 const MirrorDriver mirror_libvirt = {

@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
+#include "core/guest/control.h"
 #include "core/guest/switch.h"
 #include "core/move/graph.h"
 #include "core/move/outcome.h"
@@ -41,19 +42,26 @@ typedef struct Session {
         DriverNotes *notes; /* of the first disk */
         QmpHold hold;
         bool is_held;
+        GuestControl control;
         json_object *jobs; /* the last answer to query-jobs */
         struct storaged_error *err;
 } Session;
 
 static void session_deinit(Session *s)
 {
+        guest_control_deinit(&s->control);
         qmp_hold_deinit(&s->hold);
         json_object_put(s->jobs);
 }
 
-#define SESSION(s, held)     \
-        AUTO(session_deinit) \
-        Session s = { .job = j, .move = m, .notes = &m->disks[0]->notes, .is_held = (held), .err = err }
+#define SESSION(s, held)                                                                                  \
+        AUTO(session_deinit)                                                                              \
+        Session s = { .job = j,                                                                           \
+                      .move = m,                                                                          \
+                      .notes = &m->disks[0]->notes,                                                       \
+                      .is_held = (held),                                                                  \
+                      .control = { &m->disks[0]->source.use.guest, PAUSE_MOVE, (held) ? &s.hold : NULL }, \
+                      .err = err }
 
 /* Takes `args`. */
 static int execute(Session *s, const char *command, json_object *args, json_object **ret)
@@ -294,11 +302,8 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
 /* Without this, QEMU could write stale tables over the data that it copies next (decision 0076). */
 static int flush_target(Session *s, const MoveDisk *d)
 {
-        AUTO_JSON *args = move_with(TEXTS("node", NAME(d)), "hold", json_object_new_boolean(s->is_held));
-
-        if (!args)
-                return error_oom(s->err);
-        return job_agent_held_on(s->job, &s->hold, AGENT_QEMU, "stack-flush", &d->source.use.guest, args, NULL, s->err);
+        return job_guest_agent(s->job, &d->source.use.guest, s->control.monitor, "stack-flush", TEXTS("node", NAME(d)),
+                               NULL, s->err);
 }
 
 /* A job whose thin target is full pauses, and repeats the write when it is resumed. The guest notices nothing. */
@@ -374,31 +379,31 @@ static int qmp_set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error 
 
 /* --- switching */
 
-/* If the guest runs, notes that, and pauses it. spoils: it should have been paused already. */
-static int pause_guest(Session *s, bool spoils)
+static int note_pause(Job *j, void *session, struct storaged_error *err)
 {
-        AUTO_JSON *status = NULL;
-        int r = query(s, "query-status", &status);
+        Session *s = session;
 
-        if (r < 0 || !json_get_bool(status, "running", false))
-                return r;
         s->notes->was_paused = s->notes->is_paused = true;
-        s->notes->is_spoiled |= spoils;
-        r = save(s);
-        return r < 0 ? r : query(s, "stop", NULL);
+        return move_save(j, s->move, err);
+}
+
+/* The guest should have been paused already. */
+static int note_late_pause(Job *j, void *session, struct storaged_error *err)
+{
+        ((Session *) session)->notes->is_spoiled = true;
+        return note_pause(j, session, err);
+}
+
+static int pause_guest(Session *s, job_part note)
+{
+        return job_guest_pause(s->job, &s->control, note, s, s->err);
 }
 
 static int resume_guest(Session *s)
 {
-        AUTO_JSON *status = NULL;
-        int r;
+        int r = s->notes->is_paused ? job_guest_resume(s->job, &s->control, s->err) : 0;
 
-        if (!s->notes->is_paused)
-                return 0;
-        r = query(s, "query-status", &status);
-        if (r >= 0 && str_eq(json_get_string(status, "status"), "paused"))
-                r = query(s, "cont", NULL);
-        if (r < 0)
+        if ((r < 0 && r != -EALREADY) || !s->notes->is_paused)
                 return r;
         s->notes->is_paused = false;
         return save(s);
@@ -412,7 +417,7 @@ static int wait_for_all(Session *s, const char *status)
                 if (r < 0 || (size_t) r == s->move->n_disks)
                         return r;
                 if (now_usec() - begun > PAUSE_AFTER_USEC && !s->notes->is_paused && str_eq(status, "ready")) {
-                        r = pause_guest(s, false);
+                        r = pause_guest(s, note_pause);
                         if (s->notes->is_paused)
                                 job_log(s->job,
                                         "the guest writes faster than the mirror copies: pausing it for the rest");
@@ -478,13 +483,13 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 {
         SESSION(s, true);
         uint64_t begun;
-        int r = qmp_set_speed(j, m, 0, err);
+        int r = job_guest_await_turn(j, &s.control, err) ?: qmp_set_speed(j, m, 0, err);
 
         if (r >= 0)
                 r = wait_for_all(&s, "ready");
         begun = now_usec();
         if (r >= 0)
-                r = pause_guest(&s, false);
+                r = pause_guest(&s, note_pause);
         if (r >= 0) /* pausing puts the jobs on standby for a moment */
                 r = wait_for_all(&s, "ready");
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
@@ -533,7 +538,7 @@ static int end_job(Session *s, const MoveDisk *d, const char *status)
 
         /* If somebody has continued the guest, finalizing could crash it. The source is still as new as the target. */
         if (r >= 0 && names == GUEST_NAMES_TO)
-                r = pause_guest(s, true);
+                r = pause_guest(s, note_late_pause);
         if (s->notes->is_spoiled)
                 names = GUEST_NAMES_FROM;
         if (r >= 0 && names == GUEST_NAMES_TO) /* a note whose writing has failed is only in memory */

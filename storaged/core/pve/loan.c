@@ -12,6 +12,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "core/guest/agent.h"
+#include "core/guest/control.h"
 #include "core/guest/switch.h"
 #include "core/pve/claim-parts.h"
 #include "core/storage/call-lock.h"
@@ -33,11 +34,13 @@ typedef struct Loan {
         Inventory guests;
         const Guest *guest; /* that runs on it; or NULL */
         QmpHold monitor;
+        GuestControl control;
         struct storaged_error *err;
 } Loan;
 
 static void loan_deinit(Loan *l)
 {
+        guest_control_deinit(&l->control);
         qmp_hold_deinit(&l->monitor);
         (void) worker_free(l->worker);
         (void) cluster_lock_release(l->lock);
@@ -106,6 +109,7 @@ static int find_guest(Loan *l)
         int r = job_inventory_here(l->job, &query, &l->guests, l->err);
 
         l->guest = inventory_find_user(&l->guests, l->volid, NULL);
+        l->control = (GuestControl) { l->guest, PAUSE_LOAN, &l->monitor };
         return r;
 }
 
@@ -114,21 +118,13 @@ static int ask(Loan *l, const char *command, json_object **ret)
         return job_qmp(l->job, &l->monitor, l->guest, command, NULL, ret, l->err);
 }
 
-/* 1 if QEMU is in that state, 0 if not. */
-static int has_state(Loan *l, const char *state)
-{
-        AUTO_JSON *status = NULL;
-
-        return ask(l, "query-status", &status) ?: str_eq(json_get_string(status, "status"), state);
-}
-
 /* Jobs and exports write while the guest is paused. */
 static int check_only_guest_writes(Loan *l)
 {
         AUTO_JSON *jobs = NULL, *exports = NULL;
-        int r = ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports) ?: has_state(l, "running");
+        int r = ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports) ?: job_guest_get_state(l->job, &l->control, l->err);
 
-        return r < 0 ? r : r > 0 && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
+        return r < 0 ? r : r == RUN_RUNNING && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
 }
 
 /* Pausing flushes the image's tables, but does not report if that has failed. So QEMU's own count is a lower bound. */
@@ -149,22 +145,19 @@ static int trim_paused(Loan *l, const Need *drive)
 
 static int resume(Loan *l)
 {
-        int r = has_state(l, "paused");
-
-        if (r > 0)
-                r = ask(l, "cont", NULL);
+        int r = job_guest_resume(l->job, &l->control, l->err);
         qmp_hold_deinit(&l->monitor);
-        return r < 0 && r != -ESRCH ? r : save(l, NULL);
+        return r < 0 && r != -ESRCH && r != -EALREADY ? r : save(l, NULL);
 }
 
 static int trim_running(Loan *l, const Need *drive)
 {
         uint64_t begun = now_usec();
-        int r = check_only_guest_writes(l) ?: save(l, l->guest);
+        int r = job_guest_await_turn(l->job, &l->control, l->err) ?: check_only_guest_writes(l) ?: save(l, l->guest);
 
         if (r < 0)
                 return r;
-        r = ask(l, "stop", NULL) ?: trim_paused(l, drive);
+        r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
         r = resume(l) ?: r < 0 ? -EIO : 0;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);

@@ -46,6 +46,7 @@ Change *change_free(Change *c)
                 (void) hold_free(d->hold);
         }
         (void) cluster_lock_release(c->lock);
+        guest_control_deinit(&c->control);
         guest_deinit(&c->guest);
         json_struct_deinit(fields, c);
         free(c);
@@ -64,6 +65,7 @@ int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, str
         if (!c->process || guest_from_json(c->process, &c->guest) < 0 || str_set(&c->id, g->id) < 0 ||
             str_set(&c->name, request->name) < 0 || str_set(&c->user, request->user) < 0)
                 return error_oom(err);
+        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -80,6 +82,7 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
         if (guest_from_json(c->process, &c->guest) < 0)
                 return error_oom(err);
         c->is_inherited = true;
+        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -213,8 +216,7 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
         if (r < 0)
                 return error_oom(err);
         (void) snprintf(name, sizeof(name), "stack-%s", op);
-        return job_agent(j, c->guest.owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, name, &c->guest, owned, ret,
-                         err);
+        return job_guest_agent(j, &c->guest, NULL, name, TAKE(owned), ret, err);
 }
 
 int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err)
@@ -237,6 +239,8 @@ int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, js
         r = change_pause(j, c, err) ?: change_ask(j, c, d, "pin", TAKE(owned), NULL, err);
         if (r < 0 && c->has_paused && change_tell(j, c, d, "tidy", &ignored) >= 0)
                 (void) change_resume(j, c, &ignored); /* it need not wait for the next attempt */
+        if (!c->has_paused)
+                guest_control_deinit(&c->control);
         return r ?: change_resume(j, c, err);
 }
 
@@ -249,26 +253,18 @@ int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_err
         return r ?: json_struct_read(layers_fields, answer, &d->layers, err);
 }
 
-/* 1, 0 or an error. */
-static int has_status(Job *j, const Change *c, const char *status, struct storaged_error *err)
+static int note_pause(Job *j, void *change, struct storaged_error *err)
 {
-        AUTO_JSON *state = NULL;
-        int r = change_ask(j, c, c->disks.items, "state", json_object_new_object(), &state, err);
-
-        return r ?: str_eq(json_get_string(state, "status"), status);
+        ((Change *) change)->has_paused = true;
+        return change_save(j, change, err);
 }
 
 /* A guest that an I/O error has paused may be resumed at any moment, so that does not count. */
 int change_pause(Job *j, Change *c, struct storaged_error *err)
 {
-        int r = has_status(j, c, "running", err);
+        int r = job_guest_pause(j, &c->control, note_pause, c, err) ?: job_guest_get_state(j, &c->control, err);
 
-        if (r > 0) {
-                c->has_paused = true;
-                r = change_save(j, c, err) ?: change_tell(j, c, c->disks.items, "pause", err);
-        }
-        r = r ?: has_status(j, c, "paused", err);
-        if (r == 0)
+        if (r >= 0 && r != RUN_PAUSED)
                 return error_set(err, -EBUSY,
                                  "guest %s can't be paused in its present state: see `pvesm guest list`, and try again "
                                  "when it runs",
@@ -278,11 +274,10 @@ int change_pause(Job *j, Change *c, struct storaged_error *err)
 
 int change_resume(Job *j, Change *c, struct storaged_error *err)
 {
-        int r = c->has_paused ? has_status(j, c, "paused", err) : 0;
+        int r = c->has_paused ? job_guest_resume(j, &c->control, err) : 0;
 
-        if (r > 0)
-                r = change_tell(j, c, c->disks.items, "resume", err);
-        if (r < 0 || !c->has_paused)
+        guest_control_deinit(&c->control);
+        if ((r < 0 && r != -EALREADY) || !c->has_paused)
                 return r;
         c->has_paused = false;
         return change_save(j, c, err);

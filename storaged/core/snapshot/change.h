@@ -6,6 +6,7 @@
  * At every step the volumes, read by their names, have all that the guest has written. So nothing needs the journal if
  * QEMU or the node dies. It tells the next storaged which running guest to look at.
  */
+#include "core/guest/control.h"
 #include "core/snapshot/layers.h"
 #include "core/snapshot/snapshot.h"
 #include "core/storage/limit.h"
@@ -33,6 +34,7 @@ typedef struct Change {
         char *child_name, *child_link, *child_file; /* the newer snapshot that is being merged into this one; or NULL */
         /* Not in the journal: */
         Guest guest;
+        GuestControl control;
         bool is_cut_short; /* the guest has ended, or has lost a disk */
         bool is_inherited; /* from an earlier storaged */
         ClusterLock *lock; /* of the volume, for the next call to it; or NULL */

@@ -4,6 +4,7 @@
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "helpers/guest/control.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/lookup.h"
@@ -35,8 +36,13 @@ static void prune(json_object *o, unsigned depth)
         }
 }
 
-/* `stack_op`: of stack.h; NULL: `args` has a single command. */
-static int run_command(const char *stack_op, json_object *guest, json_object *args, json_object **ret,
+static bool is_control(const char *op)
+{
+        return str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume");
+}
+
+/* The operation "qmp" has a single command in `args`. */
+static int run_command(const char *op, json_object *guest, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
         pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
@@ -45,8 +51,10 @@ static int run_command(const char *stack_op, json_object *guest, json_object *ar
 
         if (r >= 0 && !connection)
                 r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
-        if (r >= 0 && stack_op)
-                r = stack_run(connection, pid, stack_op, args, ret, err);
+        if (r >= 0 && str_skip(op, "stack-"))
+                r = stack_run(connection, pid, str_skip(op, "stack-"), args, ret, err);
+        else if (r >= 0 && is_control(op))
+                r = control_run(connection, op, args, ret, err);
         else if (r >= 0)
                 r = qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
         if (!json_get_bool(args, "hold", false) || (r < 0 && r != -EREMOTEIO))
@@ -115,8 +123,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         const char *root = json_get_string(call, "root") ?: "";
 
         lookup_forget();
-        if (str_eq(op, "qmp") || str_skip(op, "stack-"))
-                return run_command(str_skip(op, "stack-"), guest, args, ret, err);
+        if (str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op))
+                return run_command(op, guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);
         if (str_eq(op, "device-users"))

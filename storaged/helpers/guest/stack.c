@@ -481,21 +481,18 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
         static const struct {
                 const char *name;
                 int (*run)(Stack *s);
-                const char *command; /* instead */
+
         } ops[] = {
-                { "check", op_check },     { "show", op_show },
-                { "pin", op_pin },         { "push", op_push },
-                { "commit", op_commit },   { "job", op_job },
-                { "speed", op_speed },     { "pivot", op_pivot },
-                { "tidy", op_tidy },       { "state", NULL, "query-status" },
-                { "pause", NULL, "stop" }, { "resume", NULL, "cont" },
-                { "flush", op_flush },     { "flush-all", op_flush_all },
+                { "check", op_check }, { "show", op_show },           { "pin", op_pin },
+                { "push", op_push },   { "commit", op_commit },       { "job", op_job },
+                { "speed", op_speed }, { "pivot", op_pivot },         { "tidy", op_tidy },
+                { "flush", op_flush }, { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 
         (void) snprintf(s.parking, sizeof(s.parking), "/run/" PARKING "-%d.qcow2", pid);
         for (size_t i = 0; i < ELEMENTSOF(ops); i++)
                 if (str_eq(ops[i].name, op))
-                        return ops[i].run ? ops[i].run(&s) : qmp_call(q, ops[i].command, NULL, ret, err);
+                        return ops[i].run(&s);
         return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation 'stack-%s'", op);
 }

@@ -15,8 +15,6 @@
  *   speed     changes "speed"
  *   pivot     switches to "base", once the commit into it is ready
  *   tidy      cancels the commit, and closes what the guest no longer uses
- *   state     → {"status": running, paused, or another word}
- *   pause, resume
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest
  *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed
  */

@@ -77,17 +77,6 @@ static int destroy(virDomain *domain, struct storaged_error *err)
         return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
 }
 
-static int resume(virDomain *domain, struct storaged_error *err)
-{
-        int state, reason;
-
-        if (virDomainGetState(domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
-        if (state == VIR_DOMAIN_RUNNING || (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_IOERROR))
-                return 0;
-        return domain_resume(domain, err);
-}
-
 /* Saved memory would be restored over disks that another node has written to. */
 static int undefine(virDomain *domain, struct storaged_error *err)
 {
@@ -133,7 +122,7 @@ static const struct {
         { "start", start },
         { "shutdown", shut_down },
         { "kill", destroy, true },
-        { "resume", resume },
+
         { "undefine", undefine, true },
         { "autostart-on", enable_autostart },
         { "autostart-off", disable_autostart },

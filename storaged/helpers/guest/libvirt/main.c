@@ -7,6 +7,7 @@
 #include <libxml/parser.h>
 
 #include "base/fault.h"
+#include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/fill.h"
 #include "helpers/guest/libvirt/lifecycle.h"
@@ -146,50 +147,9 @@ static int op_abort(const Call *c, struct storaged_error *err)
         return virDomainBlockJobAbort(c->domain, c->disk, 0) < 0 ? domain_fail("cancel the copy", err) : 0;
 }
 
-static int op_suspend(const Call *c, struct storaged_error *err)
-{
-        return virDomainSuspend(c->domain) < 0 ? domain_fail("pause it", err) : 0;
-}
-
 static int op_destroy(const Call *c, struct storaged_error *err)
 {
         return virDomainDestroy(c->domain) < 0 ? domain_fail("end it", err) : 0;
-}
-
-/* "arrived": it is active, and not still being started or migrated. */
-static int op_state(const Call *c, struct storaged_error *err)
-{
-        int state, reason;
-        bool is_waiting;
-
-        if (virDomainGetState(c->domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
-        is_waiting = state == VIR_DOMAIN_PAUSED &&
-                     (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);
-        *c->ret = json_object_new_object();
-        return json_add_bool01(*c->ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting)
-                       ?: json_add_bool01(*c->ret, "running", state == VIR_DOMAIN_RUNNING);
-}
-
-static int resume_from(const Call *c, bool is_error, struct storaged_error *err)
-{
-        int state, reason;
-
-        if (virDomainGetState(c->domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", err);
-        if (state != VIR_DOMAIN_PAUSED || (reason == VIR_DOMAIN_PAUSED_IOERROR) != is_error)
-                return error_set(err, -EALREADY, "its state has changed meanwhile");
-        return domain_resume(c->domain, err);
-}
-
-static int op_resume(const Call *c, struct storaged_error *err)
-{
-        return resume_from(c, false, err);
-}
-
-static int op_retry_io(const Call *c, struct storaged_error *err)
-{
-        return resume_from(c, true, err);
 }
 
 static const struct {
@@ -197,8 +157,7 @@ static const struct {
         int (*run)(const Call *c, struct storaged_error *err);
 } ops[] = {
         { "describe", op_describe }, { "switch", op_switch }, { "copy", op_copy },       { "speed", op_speed },
-        { "pivot", op_pivot },       { "abort", op_abort },   { "suspend", op_suspend }, { "resume", op_resume },
-        { "retry-io", op_retry_io }, { "state", op_state },   { "destroy", op_destroy },
+        { "pivot", op_pivot },       { "abort", op_abort },   { "destroy", op_destroy },
 };
 
 static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
@@ -257,6 +216,8 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
+        if (str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume"))
+                return control_run_in_domain(domain, op, args, ret, err) ?: fault_point(point);
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&c, err) ?: fault_point(point);

@@ -159,16 +159,6 @@ static int op_show(Stack *s)
         return r;
 }
 
-static int op_state(Stack *s)
-{
-        int state, reason;
-
-        if (virDomainGetState(s->domain, &state, &reason, 0) < 0)
-                return domain_fail("read the state", s->err);
-        *s->ret = TEXTS("status", domain_state_to_string(state, reason));
-        return *s->ret ? 0 : -ENOMEM;
-}
-
 /* --- overlays */
 
 static bool describe_overlay(xmlNode *disk, const char *path, bool is_device)
@@ -456,16 +446,6 @@ static int op_tidy(Stack *s)
         return r ?: unpark(s);
 }
 
-static int op_pause(Stack *s)
-{
-        return check_call(s, virDomainSuspend(s->domain), "pause it");
-}
-
-static int op_resume(Stack *s)
-{
-        return domain_resume(s->domain, s->err);
-}
-
 static int op_flush_all(Stack *s)
 {
         return domain_flush(s->domain, s->err);
@@ -478,9 +458,9 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 const char *name;
                 int (*run)(Stack *s);
         } ops[] = {
-                { "check", op_check },         { "show", op_show },   { "pin", op_pin },     { "push", op_push },
-                { "commit", op_commit },       { "job", op_job },     { "speed", op_speed }, { "pivot", op_pivot },
-                { "tidy", op_tidy },           { "state", op_state }, { "pause", op_pause }, { "resume", op_resume },
+                { "check", op_check },         { "show", op_show },     { "pin", op_pin },
+                { "push", op_push },           { "commit", op_commit }, { "job", op_job },
+                { "speed", op_speed },         { "pivot", op_pivot },   { "tidy", op_tidy },
                 { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The other side of these calls is control.c of helpers/guest and of its folder libvirt. */
+#include "core/guest/control.h"
+
+#include "base/clock.h"
+#include "cluster/lock.h"
+#include "wire/json-build.h"
+#include "wire/json.h"
+#include <assert.h>
+
+static const struct {
+        const char *state; /* of QEMU, from which it is resumed */
+        unsigned wait_s;   /* for the turn */
+} reasons[] = {
+        [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
+        [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_LOAN] = { "paused", 1 },
+        [PAUSE_MIGRATION] = { "paused", 60 },
+};
+
+void guest_control_deinit(GuestControl *c)
+{
+        c->turn = cluster_lock_release(c->turn);
+}
+
+int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err)
+{
+        char name[64];
+
+        if (c->turn)
+                return 0;
+        if (c->guest->owner == GUEST_LIBVIRT)
+                (void) snprintf(name, sizeof(name), "pause-%s", c->guest->uuid ?: "");
+        else
+                (void) snprintf(name, sizeof(name), "pause-%ju", (uintmax_t) c->guest->pid);
+        return job_lock(j, name, true, reasons[c->reason].wait_s * USEC_PER_SEC, &c->turn, err);
+}
+
+int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_guest_agent(j, c->guest, c->monitor, "state", json_object_new_object(), &answer, err);
+        const char *status = json_get_string(answer, "status");
+
+        if (r < 0)
+                return r;
+        return str_eq(status, "running") ? RUN_RUNNING : str_eq(status, "paused") ? RUN_PAUSED : RUN_OTHER;
+}
+
+int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err)
+{
+        int r = job_guest_await_turn(j, c, err) ?: job_guest_get_state(j, c, err);
+
+        assert(c->reason != PAUSE_IO_ERROR);
+        if (r != RUN_RUNNING)
+                return r < 0 ? r : 0;
+        r = note ? note(j, data, err) : 0;
+        return r < 0 ? r : job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
+}
+
+int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
+{
+        const char *from = reasons[c->reason].state, *found;
+        AUTO_JSON *answer = NULL;
+        int r = job_guest_await_turn(j, c, err)
+                        ?: job_guest_agent(j, c->guest, c->monitor, "resume", TEXTS("from", from), &answer, err);
+
+        guest_control_deinit(c);
+        found = json_get_string(answer, "status");
+        if (r < 0 || str_eq(found, from))
+                return r;
+        if (str_eq(found, "migrating"))
+                return error_set(err, -EBUSY, "it is being migrated");
+        return error_set(err, -EALREADY, "its state has changed meanwhile");
+}

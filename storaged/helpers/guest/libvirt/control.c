@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/control.h"
+
+#include "base/str.h"
+#include "wire/json-build.h"
+
+int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
+                          struct storaged_error *err)
+{
+        const char *status;
+        int state, reason;
+        bool is_waiting;
+
+        if (str_eq(op, "suspend"))
+                return virDomainSuspend(domain) < 0 ? domain_fail("pause it", err) : 0;
+        if (virDomainGetState(domain, &state, &reason, 0) < 0)
+                return domain_fail("read the state", err);
+        status = domain_state_to_string(state, reason);
+        is_waiting = state == VIR_DOMAIN_PAUSED &&
+                     (reason == VIR_DOMAIN_PAUSED_MIGRATION || reason == VIR_DOMAIN_PAUSED_STARTING_UP);
+        *ret = TEXTS("status", status);
+        if (json_add_bool01(*ret, "arrived", state != VIR_DOMAIN_SHUTOFF && !is_waiting) < 0)
+                return -ENOMEM;
+        return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;
+}
