@@ -8,6 +8,7 @@
 
 #define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
+#define GUEST_MERGE_JOB "storaged-merge" /* QEMU's id of it; a guest has one at a time */
 #define GUEST_LINKED "it is a symbolic link: give the guest the file itself"
 #define GUEST_IN_BACKUP "a backup is running: wait for its end, or run `virsh domjobabort`"
 #define GUEST_SAVED "its saved state refers to the volume: start the guest first"

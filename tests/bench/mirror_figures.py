@@ -100,14 +100,10 @@ class Guest:
         return sample
 
 
-def one_round(disk: Disk, small: Disk) -> dict[str, Sample]:
-    """A move that yields may be slow, so it gets the small disk. Its guest is new: storaged compares the guest's writes with all earlier ones."""
-    with contextlib.ExitStack() as stack:
-        guest = Guest(stack, small)
-        samples = {"rest": guest.rest(), "default": guest.move()}
+def one_round(disk: Disk) -> dict[str, Sample]:
     with contextlib.ExitStack() as stack:
         guest = Guest(stack, disk)
-        samples |= {"unlimited": guest.move("--bwlimit", "0"), "plain": guest.plain_mirror()}
+        samples = {"rest": guest.rest(), "default": guest.move(), "unlimited": guest.move("--bwlimit", "0"), "plain": guest.plain_mirror()}
         guest.qmp("stop")
         guest.rest()
         return samples | {"idle": guest.move()}
@@ -117,13 +113,13 @@ def figures(b: Any, record: Callable[..., None]) -> None:
     size = GiB // 4 if b.quick else 3 * GiB // 2
     d = b.daemon("".join(f"dir: {name}\n\tpath %ROOT%/{name}\n\tcontent images\n\n" for name in ("aa", "bb")))
     try:
-        disks = Disk(d, 100, size), Disk(d, 101, size // 4)
-        rounds = [one_round(*disks) for _ in range(ROUNDS)]
+        disk = Disk(d, 100, size)
+        rounds = [one_round(disk) for _ in range(ROUNDS)]
     finally:
         d.stop()
     record(f"mirror: blockdev-mirror, {size // MiB} MiB raw", "MiB/s", [r["plain"].speed for r in rounds], digits=0)
-    for key, name, target in ("idle", "idle guest", 0.9), ("unlimited", "--bwlimit 0", 0.9), ("default", "yielding", None):
+    for key, name, target in ("idle", "idle guest", 0.9), ("unlimited", "--bwlimit 0", 0.9), ("default", "by default", 0.7):
         record(f"mirror: move, {name}, of that speed", "", [r[key].speed / r["plain"].speed for r in rounds], target, at_least=True)
     record("mirror: a guest's write, without a move", "ms", [r["rest"].write_ms for r in rounds])
-    for key, name, target in ("plain", "blockdev-mirror", None), ("unlimited", "--bwlimit 0", None), ("default", "yielding", 2):
-        record(f"mirror: that write, {name}, of that time", "", [r[key].write_ms / r["rest"].write_ms for r in rounds], target)
+    for key, name, target in ("plain", "blockdev-mirror", None), ("unlimited", "--bwlimit 0", None), ("default", "by default", 10):
+        record(f"mirror: that write, {name}, takes longer by", "ms", [r[key].write_ms - r["rest"].write_ms for r in rounds], target)

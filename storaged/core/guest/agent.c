@@ -44,21 +44,17 @@ void guest_agents_end(Core *c)
 }
 
 /* Its needs are left out: they may be many, and the agents know them best. */
-static int add_guest(json_object *call, const Guest *guest, const char *slot)
+static int add_guest(json_object *call, const Guest *guest)
 {
         Guest bare = *guest;
-        int r;
 
         bare.needs.n = 0;
-        r = json_add_new(call, "guest", guest_to_json(&bare));
-        if (r < 0 || !slot)
-                return r;
-        return json_add_string(json_ensure(json_get(call, "guest"), "disk", json_object_new_object), "key", slot);
+        return json_add_new(call, "guest", guest_to_json(&bare));
 }
 
 /* `call` has the operation, its own arguments and its timeout. */
-static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, const char *slot, HelperCall call,
-                      json_object **ret, struct storaged_error *err)
+static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, HelperCall call, json_object **ret,
+                      struct storaged_error *err)
 {
         AUTO_JSON *all = json_object_new_object();
         AUTO(freep) char *subject = NULL, *step = NULL;
@@ -68,7 +64,7 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, const 
 
         if (r < 0)
                 return r;
-        if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest, slot) < 0) ||
+        if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest) < 0) ||
             json_add(all, "args", json_object_get(call.args)) < 0 ||
             (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
                 return error_oom(err);
@@ -82,8 +78,8 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, const 
 int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
               struct storaged_error *err)
 {
-        return call_agent(j, agent, guest, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC },
-                          ret, err);
+        return call_agent(j, agent, guest, (HelperCall) { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC }, ret,
+                          err);
 }
 
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
@@ -91,7 +87,7 @@ int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op
 {
         const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
 
-        return call_agent(j, agent, NULL, NULL, call, ret, err);
+        return call_agent(j, agent, NULL, call, ret, err);
 }
 
 static int pass_fault_point(const Guest *guest, const char *when, const char *op, struct storaged_error *err)
@@ -114,31 +110,23 @@ int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, j
         int r = !owned || (hold && json_add_bool01(owned, "hold", true) < 0) ? error_oom(err) : 0;
 
         r = r ?: pass_fault_point(guest, "before", op, err);
-        r = r ?: call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, NULL, call, ret, err);
+        r = r ?: call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, call, ret, err);
         (void) pass_fault_point(guest, "done", op, NULL);
         return r;
-}
-
-int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
-                      json_object **ret, struct storaged_error *err)
-{
-        const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC };
-
-        return call_agent(j, AGENT_LIBVIRT, guest, slot, call, ret, err);
 }
 
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err)
 {
-        return call_agent(j, AGENT_QEMU, NULL, NULL,
-                          (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec }, ret, err);
+        return call_agent(j, AGENT_QEMU, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec },
+                          ret, err);
 }
 
 int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
-        return call_agent(j, AGENT_LIBVIRT, NULL, NULL,
-                          (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec }, ret, err);
+        return call_agent(j, AGENT_LIBVIRT, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec },
+                          ret, err);
 }
 
 int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
@@ -152,7 +140,7 @@ int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json
         if (json_add_string(request, "command", command) < 0 || json_add_bool01(request, "hold", hold) < 0 ||
             json_add(request, "arguments", json_object_get(args)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return call_agent(j, AGENT_QEMU, guest, NULL, call, ret, err);
+        return call_agent(j, AGENT_QEMU, guest, call, ret, err);
 }
 
 void qmp_hold_deinit(QmpHold *h)

@@ -34,9 +34,6 @@ int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op
 /* An operation that both agents have, in the one for the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
 int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err);
-/* An operation of storaged-libvirt on the guest's disk in that slot, which may be NULL. */
-int job_agent_on_disk(Job *j, const char *op, const Guest *guest, const char *slot, json_object *args,
-                      json_object **ret, struct storaged_error *err);
 /* An operation of storaged-guest that touches a storage, and may hang with it. -ETIMEDOUT: it did. */
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err);

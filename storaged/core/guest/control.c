@@ -2,11 +2,12 @@
 /* The other side of these calls is control.c of helpers/guest and of its folder libvirt. */
 #include "core/guest/control.h"
 
+#include <assert.h>
+
 #include "base/clock.h"
 #include "cluster/lock.h"
 #include "wire/json-build.h"
 #include "wire/json.h"
-#include <assert.h>
 
 static const struct {
         const char *state; /* of QEMU, from which it is resumed */

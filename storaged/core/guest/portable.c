@@ -30,7 +30,7 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
         if (r >= 0)
                 r = job_guest_domain(j,
                                      &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
-                                     NULL, &answer, err);
+                                     &answer, err);
         if (r < 0)
                 return r;
         if (!answer)

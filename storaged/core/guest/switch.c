@@ -138,10 +138,10 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
 
 /* --- libvirt */
 
-int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err)
+int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j));
-        int r = args ? job_agent_on_disk(j, "describe", g, slot, args, ret, err)
+        int r = args ? job_agent(j, AGENT_LIBVIRT, "describe", g, args, ret, err)
                      : error_set(err, -ENOMEM, "out of memory");
 
         return r == -ESRCH ? 0 : r;
@@ -180,12 +180,12 @@ static bool is_defined_with(const Guest *domain, const char *volid)
         return drive && drive->is_configured;
 }
 
-static int which_in_domain(Job *j, const Guest *g, const char *slot, const char *from, const char *to,
-                           enum guest_names *ret, struct storaged_error *err)
+static int which_in_domain(Job *j, const Guest *g, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err)
 {
         AUTO(guest_deinit) Guest domain = { 0 };
         AUTO_JSON *answer = NULL;
-        int r = job_guest_domain(j, g, slot, &answer, err);
+        int r = job_guest_domain(j, g, &answer, err);
 
         if (r >= 0 && guest_from_json(answer, &domain) < 0)
                 return error_oom(err);
@@ -215,14 +215,14 @@ int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n,
         return r < 0 ? r : job_guest_switch_locked(j, g, pairs, n, err);
 }
 
-int job_guest_which(Job *j, const Guest *g, const char *slot, const char *from, const char *to, enum guest_names *ret,
+int job_guest_which(Job *j, const Guest *g, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err)
 {
         AUTO(edit_deinit) Edit e = { .vmid = (uint32_t) g->vmid };
         int r;
 
         if (e.vmid == 0 && guest_has_config(g))
-                return which_in_domain(j, g, slot, from, to, ret, err);
+                return which_in_domain(j, g, from, to, ret, err);
         r = guest_has_config(g) ? job_aside(j, read_conf, &e, err) : -ENOENT;
         if (r < 0 && r != -ENOENT)
                 return r;

@@ -23,15 +23,13 @@ int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, si
 
 enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
 
-/* Which of the two the guest would use at its next start. Neither, if it has no configuration. `slot`: as for
- * job_guest_domain(). */
-int job_guest_which(Job *j, const Guest *g, const char *slot, const char *from, const char *to, enum guest_names *ret,
+/* Which of the two the guest would use at its next start. Neither, if it has no configuration.  */
+int job_guest_which(Job *j, const Guest *g, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err);
 
 /* Takes Proxmox VE's lock of the configuration until *ret_fd is closed. Without Proxmox VE, *ret_fd is untouched. */
 int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *err);
 /*
- * libvirt's view of its guest (helpers/guest/libvirt/domain.h), after the requests for the disk in `slot` (or NULL)
- * have ended. *ret is untouched if the domain no longer exists.
+ * libvirt's view of its guest (helpers/guest/libvirt/domain.h). *ret is untouched if the domain no longer exists.
  */
-int job_guest_domain(Job *j, const Guest *g, const char *slot, json_object **ret, struct storaged_error *err);
+int job_guest_domain(Job *j, const Guest *g, json_object **ret, struct storaged_error *err);

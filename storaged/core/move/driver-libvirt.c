@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
+#include "core/guest/block-job.h"
 #include "core/guest/control.h"
 #include "core/move/driver.h"
 #include "core/move/outcome.h"
@@ -18,63 +19,11 @@
 #include "host/guest-process.h"
 #include "wire/config/guestconf.h"
 
-#define END_WAIT_USEC (60 * USEC_PER_SEC)
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
-#define END_RETRY_USEC (100 * USEC_PER_MSEC)
-#define REFUSALS_TO_REPORT 5 /* a few are normal when a copy has just ended */
+#define REFUSALS_TO_REPORT 5                 /* a few are normal when a copy has just ended */
 
-/* What libvirt says about a guest. Zeroed: the domain no longer exists. */
-typedef struct Domain {
-        json_object *json;
-        Guest guest;
-} Domain;
-
-static void domain_deinit(Domain *domain)
-{
-        json_object_put(domain->json);
-        guest_deinit(&domain->guest);
-        *domain = (Domain) { 0 };
-}
-
-/* Replaces *ret. */
-static int read_domain(Job *j, const MoveDisk *d, Domain *ret, struct storaged_error *err)
-{
-        int r;
-
-        domain_deinit(ret);
-        r = job_guest_domain(j, &d->source.use.guest, d->source.use.disk.slot, &ret->json, err);
-        return r < 0 ? r : move_check_memory(guest_from_json(ret->json, &ret->guest), err);
-}
-
-static int read_running(Job *j, const MoveDisk *d, Domain *ret, struct storaged_error *err)
-{
-        int r = read_domain(j, d, ret, err);
-
-        if (r < 0)
-                return r;
-        if (!ret->guest.is_running)
-                return error_set(err, -ESRCH, "guest %s: it is no longer running", d->source.use.guest.id);
-        return 0;
-}
-
-static int act(Job *j, const MoveDisk *d, const char *op, uint64_t speed, struct storaged_error *err)
-{
-        AUTO_JSON *args = json_object_new_object();
-        char point[64];
-        int r;
-
-        if (json_add_string(args, "to", d->to) < 0 || json_add_string(args, "path", d->to_path) < 0 ||
-            json_add_string(args, "format", d->plan.format) < 0 || json_add_uint(args, "size", d->to_size) < 0 ||
-            json_add_uint(args, "speed", speed) < 0)
-                return error_oom(err);
-        (void) snprintf(point, sizeof(point), "guest.libvirt.before.%s", op);
-        r = move_check_fault(fault_point(point), err)
-                    ?: job_agent_on_disk(j, op, &d->source.use.guest, d->source.use.disk.slot, args, NULL, err);
-        (void) snprintf(point, sizeof(point), "guest.libvirt.done.%s", op);
-        (void) fault_point(point);
-        return r;
-}
+#define COPY(d) (&(BlockJob) { &(d)->source.use.guest, .disk = (d)->source.use.disk.slot, .target_volid = (d)->to })
 
 static int note_pause(Job *j, void *move, struct storaged_error *err)
 {
@@ -82,14 +31,6 @@ static int note_pause(Job *j, void *move, struct storaged_error *err)
 
         m->disks[0]->notes.was_paused = m->disks[0]->notes.is_paused = true;
         return move_save(j, m, err);
-}
-
-/* NULL also if the job is somebody else's. */
-static json_object *our_copy(const Domain *domain, const MoveDisk *d)
-{
-        const Need *drive = guest_find_drive(&domain->guest, d->from);
-
-        return drive && guestconf_disk_is(drive->mirror, d->to) ? drive->mirror : NULL;
 }
 
 static uint64_t get_lead(const MoveDisk *d)
@@ -107,12 +48,14 @@ static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *e
 static void try_speed(Job *j, const Move *m, uint64_t speed)
 {
         MOVE_EACH_DISK (d, m) {
+                AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
                 struct storaged_error err = STORAGED_ERROR_INIT;
 
-                if (act(j, d, "speed", speed, &err) >= 0)
+                if (job_block_job_set_speed(j, COPY(d), speed, &s, &err) >= 0 && !s.is_refused)
                         d->n_refusals = 0;
                 else if (++d->n_refusals == REFUSALS_TO_REPORT)
-                        job_log(j, "the copy to '%s' keeps its old bandwidth limit for now: %s", d->to, err.text);
+                        job_log(j, "the copy to '%s' keeps its old bandwidth limit for now: %s", d->to,
+                                s.error ?: err.text);
         }
 }
 
@@ -137,8 +80,14 @@ static void note_room(MoveDisk *d)
 
 static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
+        json_object *args =
+                TEXTS("disk", d->source.use.disk.slot, "to", d->to, "path", d->to_path, "format", d->plan.format);
+
         note_room(d);
-        return act(j, d, "copy", m->disks[0]->notes.speed, err);
+        args = json_with(args, "size", json_object_new_uint64(d->to_size));
+        args = json_with(args, "speed", json_object_new_uint64(m->disks[0]->notes.speed));
+        args = json_with(args, "buffer", json_object_new_uint64(mirror_get_buffer(m, false)));
+        return job_guest_agent(j, &d->source.use.guest, NULL, "copy", args, NULL, err);
 }
 
 static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
@@ -190,64 +139,49 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
         MirrorProgress progress = { .is_ready = true };
 
         MOVE_EACH_DISK (d, m) {
-                AUTO(domain_deinit) Domain domain = { 0 };
-                int r = read_running(j, d, &domain, err);
+                AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
+                int r = job_block_job_read(j, COPY(d), &s, err);
 
                 if (r < 0)
                         return r;
-                if (our_copy(&domain, d)) {
+                if (s.state != BLOCK_JOB_NONE) {
                         note_room(d);
                         if (d->n_refusals > 0)
                                 try_speed(j, m, m->disks[0]->notes.speed);
-                        r = keep_ahead(j, m, d, json_get_uint(domain.json, "copy-end", 0), err);
+                        r = keep_ahead(j, m, d, s.target_end, err);
                 } else {
                         r = restart_if_full(j, m, d, err);
                 }
                 if (r < 0)
                         return r;
-                progress.done += json_get_uint(domain.json, "done", 0);
-                progress.total += json_get_uint(domain.json, "total", 0);
-                progress.n_writes += json_get_uint(domain.json, "writes", 0);
-                progress.write_ns += json_get_uint(domain.json, "write-ns", 0);
-                progress.is_ready &= str_eq(json_get_string(our_copy(&domain, d), "ready"), "yes");
+                progress.done += s.done;
+                progress.total += s.total;
+                progress.is_ready &= s.state == BLOCK_JOB_READY;
         }
         *ret = progress;
         return 0;
 }
 
-/* Cancels our copy, or waits for its pivot. *ret is the domain after that. */
-static int end_copy(Job *j, const MoveDisk *d, Domain *ret, struct storaged_error *err)
-{
-        uint64_t deadline = now_usec() + END_WAIT_USEC;
-        int r;
-
-        while ((r = read_domain(j, d, ret, err)) >= 0 && our_copy(ret, d)) {
-                r = act(j, d, "abort", 0, err); /* refused while the job is already ending */
-                if (now_usec() > deadline)
-                        return r < 0 ? r : error_set(err, -ETIMEDOUT, "libvirt's copy to '%s' does not end", d->to);
-                r = job_sleep(j, END_RETRY_USEC, err);
-                if (r < 0)
-                        break;
-        }
-        return r;
-}
-
 static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct storaged_error *err)
 {
         GuestSwitch pair = { d->from, d->to, d->to_path, d->plan.format };
-        AUTO(domain_deinit) Domain domain = { 0 };
-        int r = end_copy(j, d, &domain, err);
-        const Need *from = guest_find_drive(&domain.guest, d->from), *to = guest_find_drive(&domain.guest, d->to);
+        AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if it no longer exists */
+        AUTO_JSON *answer = NULL;
+        const Need *from, *to;
+        int r = job_block_job_end(j, COPY(d), err) ?: job_guest_domain(j, &d->source.use.guest, &answer, err);
 
+        r = r ?: move_check_memory(guest_from_json(answer, &domain), err);
         if (r < 0)
                 return r;
+        from = guest_find_drive(&domain, d->from);
+        to = guest_find_drive(&domain, d->to);
         *ret = outcome_of_libvirt(d, from, to, err);
         if (*ret != SIDE_TO)
                 return *ret == SIDE_FROM ? 0 : err->code;
         /* A disk that was only hot-plugged is not in the definition. */
         if ((from && from->is_configured) || (to && to->is_configured))
-                r = move_check_memory(str_set(&domain.guest.id, d->source.use.guest.id), err)
-                            ?: job_guest_switch(j, &domain.guest, &pair, 1, err);
+                r = move_check_memory(str_set(&domain.id, d->source.use.guest.id), err)
+                            ?: job_guest_switch(j, &domain, &pair, 1, err);
         if (r < 0)
                 return r;
         d->notes.has_switched = d->notes.is_switched = true;
@@ -275,30 +209,21 @@ static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *e
         return settle_under(j, m, &(GuestControl) { &m->disks[0]->source.use.guest, PAUSE_MOVE }, ret, err);
 }
 
-static int check_copy(Job *j, const MoveDisk *d, struct storaged_error *err)
+/* No limit: the guest waits for the rest of the copy. */
+static int lift_limit(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        AUTO(domain_deinit) Domain domain = { 0 };
-        int r = read_running(j, d, &domain, err);
+        AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
+        int r = job_block_job_set_speed(j, COPY(d), 0, &s, err);
 
-        if (r < 0)
-                return r;
-        return our_copy(&domain, d) ? 0 : fail_ended(d, err);
+        return r >= 0 && s.state == BLOCK_JOB_NONE ? fail_ended(d, err) : r;
 }
 
-/* libvirt names a job only by its disk, so the call would also reach a job that has replaced ours. */
-static int act_on_copy(Job *j, const MoveDisk *d, const char *op, struct storaged_error *err)
+static int pivot(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(domain_deinit) Domain domain = { 0 };
-        int r = check_copy(j, d, err);
+        AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
+        int r = job_block_job_pivot(j, COPY(d), &s, err);
 
-        if (r < 0)
-                return r;
-        r = act(j, d, op, 0, err);
-        if (r < 0 && read_running(j, d, &domain, &ignored) >= 0 && !our_copy(&domain, d) &&
-            !guest_find_drive(&domain.guest, d->to))
-                return fail_ended(d, err);
-        return r;
+        return r >= 0 && s.is_refused ? fail_ended(d, err) : r;
 }
 
 static int complete(Job *j, Move *m, struct storaged_error *err)
@@ -308,11 +233,11 @@ static int complete(Job *j, Move *m, struct storaged_error *err)
         int r = job_guest_await_turn(j, &control, err);
 
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = act_on_copy(j, d, "speed", err); /* no limit: the guest waits for the rest of the copy */
+                r = lift_limit(j, d, err);
         if (r >= 0)
                 r = job_guest_pause(j, &control, note_pause, m, err);
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = act_on_copy(j, d, "pivot", err);
+                r = pivot(j, d, err);
         return r < 0 ? r : settle_under(j, m, &control, sides, err);
 }
 

@@ -9,9 +9,9 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "core/guest/agent.h"
+#include "core/guest/block-job.h"
 #include "core/guest/places.h"
 #include "core/move/driver.h"
-#include "core/move/graph.h"
 #include "core/move/outcome.h"
 #include "core/move/parts.h"
 #include "wire/config/guestconf.h"
@@ -164,43 +164,41 @@ static int start_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
 /* --- qm's block job */
 
-/* It is named drive-KEY, and with -blockdev mirror-KEY. *ret stays NULL if there is none. */
-static int find_job(Job *j, QmpHold *hold, const MoveDisk *d, json_object **ret, struct storaged_error *err)
+typedef struct QmJob {
+        BlockJob job;
+        BlockJobStatus status;
+        char id[64];
+} QmJob;
+
+static void qm_job_deinit(QmJob *q)
 {
-        AUTO_JSON *jobs = NULL;
-        int r = job_qmp(j, hold, &d->source.use.guest, "query-block-jobs", NULL, &jobs, err);
-
-        for (size_t i = 0; i < json_count_rows(jobs) && !*ret; i++) {
-                json_object *job = json_get_row(jobs, i);
-                const char *id = json_get_string(job, "device") ?: "";
-
-                if (str_eq(json_get_string(job, "type"), "mirror") &&
-                    str_eq(str_skip(id, "drive-") ?: str_skip(id, "mirror-"), key_of(d)))
-                        *ret = json_object_get(job);
-        }
-        return r;
+        block_job_status_deinit(&q->status);
 }
 
-/* Takes `args`. A refusal is no error: the job may have ended, or the node be in use. */
-static int try_command(Job *j, QmpHold *hold, const MoveDisk *d, const char *command, json_object *args,
-                       struct storaged_error *err)
+/* It is named drive-KEY, and with -blockdev mirror-KEY. 1 if there is one, else 0. */
+static int find_job(Job *j, QmpHold *hold, const MoveDisk *d, QmJob *ret, struct storaged_error *err)
 {
-        AUTO_JSON *owned = args;
-        int r = owned ? job_qmp(j, hold, &d->source.use.guest, command, owned, NULL, err) : error_oom(err);
+        static const char *const prefixes[] = { "mirror", "drive" };
+        int r = 0;
 
-        return r == -EREMOTEIO ? 0 : r;
+        ret->job = (BlockJob) { &d->source.use.guest, hold, ret->id, key_of(d) };
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(prefixes); i++) {
+                (void) snprintf(ret->id, sizeof(ret->id), "%s-%s", prefixes[i], key_of(d));
+                r = job_block_job_read(j, &ret->job, &ret->status, err) ?: ret->status.is_mirror;
+        }
+        return r;
 }
 
 /* Only a job that is not ready: qm may have completed a ready one. It can't do so while we hold the monitor. */
 static int cancel_early(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         AUTO(qmp_hold_deinit) QmpHold hold = { 0 };
-        AUTO_JSON *job = NULL;
-        int r = find_job(j, &hold, d, &job, err);
+        AUTO(qm_job_deinit) QmJob q = { 0 };
+        int r = find_job(j, &hold, d, &q, err);
 
-        if (job && !json_get_bool(job, "ready", false))
-                r = try_command(j, &hold, d, "job-cancel", TEXTS("id", json_get_string(job, "device")), err);
-        return r == -ESRCH ? 0 : r;
+        if (r > 0 && q.status.state == BLOCK_JOB_RUNNING)
+                r = job_block_job_abort(j, &q.job, &q.status, err);
+        return r < 0 && r != -ESRCH ? r : 0;
 }
 
 static int end_qm(Job *j, const MoveDisk *d, struct storaged_error *err)
@@ -220,18 +218,19 @@ static int end_qm(Job *j, const MoveDisk *d, struct storaged_error *err)
 /* Removes the job of a qm that was killed. */
 static int end_orphan(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        for (;;) {
-                AUTO_JSON *job = NULL;
-                int r = find_job(j, NULL, d, &job, err);
-                const char *command =
-                        str_eq(json_get_string(job, "status"), "concluded") ? "job-dismiss" : "job-cancel";
+        AUTO(qm_job_deinit) QmJob q = { 0 };
+        int r = find_job(j, NULL, d, &q, err);
 
-                if (job)
-                        r = try_command(j, NULL, d, command, TEXTS("id", json_get_string(job, "device")), err)
-                                    ?: job_sleep(j, RETRY_USEC, err);
-                if (r < 0 || !job)
-                        return r == -ESRCH ? 0 : r;
-        }
+        return r > 0 ? job_block_job_end(j, &q.job, err) : r == -ESRCH ? 0 : r;
+}
+
+/* QEMU refuses a node that is in use. */
+static int delete_node(Job *j, const MoveDisk *d, const char *name, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("node-name", name);
+        int r = args ? job_qmp(j, NULL, &d->source.use.guest, "blockdev-del", args, NULL, err) : error_oom(err);
+
+        return r == -EREMOTEIO ? 0 : r;
 }
 
 /* Deletes the block nodes of a volume that a killed qm has left. Returns how many there were. */
@@ -250,8 +249,7 @@ static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct sto
                 if (r < 0 || !need_has_id(&file, volid))
                         continue;
                 n++;
-                r = try_command(j, NULL, d, "blockdev-del", TEXTS("node-name", json_get_string(node, "node-name")),
-                                err);
+                r = delete_node(j, d, json_get_string(node, "node-name"), err);
         }
         return r < 0 && r != -ESRCH ? r : n;
 }
@@ -291,28 +289,22 @@ static int check_result(Job *j, MoveDisk *d, json_object *status, struct storage
 /* Its job's length replaces the disk's size in the total, because it grows with what the guest writes. */
 static int poll_disk(Job *j, MoveDisk *d, MirrorProgress *p, struct storaged_error *err)
 {
-        AUTO_JSON *status = NULL, *job = NULL, *devices = NULL;
+        AUTO(qm_job_deinit) QmJob q = { 0 };
+        AUTO_JSON *status = NULL;
         int r = call_qm(j, d, "qm-status", NULL, &status, err);
 
         if (r >= 0 && !json_get_bool(status, "running", false))
                 return check_result(j, d, status, err);
         if (r >= 0)
-                r = find_job(j, NULL, d, &job, err);
-        if (!job)
+                r = find_job(j, NULL, d, &q, err);
+        if (r <= 0)
                 return r == -ETIMEDOUT ? 0 : r; /* Proxmox VE's own tools use the same monitor */
-        if (json_get_uint(job, "len", 0) > 0) {
-                p->done += json_get_uint(job, "offset", 0);
-                p->total = p->total - d->plan.size + json_get_uint(job, "len", 0);
+        if (q.status.total > 0) {
+                p->done += q.status.done;
+                p->total = p->total - d->plan.size + q.status.total;
         }
-        /* Without these figures, the mirror only keeps its speed. */
-        if (job_qmp(j, NULL, &d->source.use.guest, "query-blockstats", NULL, &devices, err) >= 0)
-                graph_count_writes(devices, p);
-        if (json_get_uint(job, "speed", 0) == d->notes.speed)
-                return 0;
-        return try_command(j, NULL, d, "block-job-set-speed",
-                           move_with(TEXTS("device", json_get_string(job, "device")), "speed",
-                                     json_object_new_uint64(d->notes.speed)),
-                           err);
+        return q.status.speed == d->notes.speed ? 0
+                                                : job_block_job_set_speed(j, &q.job, d->notes.speed, &q.status, err);
 }
 
 static int poll_disks(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
@@ -347,7 +339,7 @@ static int name_target(Job *j, Move *m, MoveDisk *d, const char *volid, struct s
 static int check_leftover(Job *j, Move *m, MoveDisk *d, const Slot *slot, const char *volid, struct storaged_error *err)
 {
         enum guest_names names = GUEST_NAMES_NEITHER;
-        int r = job_guest_which(j, &d->source.use.guest, d->source.use.disk.slot, volid, volid, &names, err);
+        int r = job_guest_which(j, &d->source.use.guest, volid, volid, &names, err);
 
         if (r < 0 || names != GUEST_NAMES_NEITHER || guest_find_drive(slot->guest, volid))
                 return r;

@@ -20,6 +20,7 @@
 #include "base/fault.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
+#include "core/guest/block-job.h"
 #include "core/guest/control.h"
 #include "core/guest/switch.h"
 #include "core/move/graph.h"
@@ -27,14 +28,10 @@
 #include "core/move/parts.h"
 
 #define NAME_SIZE 32
-/* In flight. The guest's requests queue behind them, but with fewer than QEMU's default the copy is slower. */
-#define BUFFER_BYTES (16u << 20)
-#define GENTLE_BUFFER_BYTES (4u << 20)
 #define PROBE_BYTES (1u << 20)
 #define CLOSE_BYTES (32u << 20)        /* so little is left that the guest may be paused for it */
 #define CLOSE_USEC (10 * USEC_PER_SEC) /* if it stays like this, the guest writes too much for "ready" */
 #define PAUSE_AFTER_USEC (3 * USEC_PER_SEC)
-#define SWITCH_USEC (60 * USEC_PER_SEC)
 
 typedef struct Session {
         Job *job;
@@ -43,7 +40,8 @@ typedef struct Session {
         QmpHold hold;
         bool is_held;
         GuestControl control;
-        json_object *jobs; /* the last answer to query-jobs */
+        BlockJobStatus status; /* of the job that was asked last */
+        uint64_t done, total;  /* of all jobs, when they were counted last */
         struct storaged_error *err;
 } Session;
 
@@ -51,7 +49,7 @@ static void session_deinit(Session *s)
 {
         guest_control_deinit(&s->control);
         qmp_hold_deinit(&s->hold);
-        json_object_put(s->jobs);
+        block_job_status_deinit(&s->status);
 }
 
 #define SESSION(s, held)                                                                                  \
@@ -86,17 +84,11 @@ static const char *get_name(const MoveDisk *d, char buf[static NAME_SIZE])
         return buf;
 }
 #define NAME(d) get_name(d, (char[NAME_SIZE]) { 0 })
+#define MIRROR(s, d) (&(BlockJob) { &(d)->source.use.guest, (s)->control.monitor, NAME(d), (d)->source.use.disk.slot })
 
-static int read_jobs(Session *s)
+static int read_job(Session *s, const MoveDisk *d)
 {
-        json_object_put(TAKE(s->jobs));
-        return query(s, "query-jobs", &s->jobs);
-}
-
-/* NULL: there is no job. */
-static const char *get_status(const Session *s, const MoveDisk *d)
-{
-        return json_get_string(json_find_row(s->jobs, "id", NAME(d)), "status");
+        return job_block_job_read(s->job, MIRROR(s, d), &s->status, s->err);
 }
 
 static int save(Session *s)
@@ -104,15 +96,9 @@ static int save(Session *s)
         return move_save(s->job, s->move, s->err);
 }
 
-/* Waits a little, and longer as the time since `begun` grows. */
 static int linger(Session *s, uint64_t begun)
 {
-        uint64_t usec = now_usec() - begun;
-
-        if (usec > SWITCH_USEC)
-                return error_set(s->err, -ETIMEDOUT, "the mirror of '%s' hangs: check both storages",
-                                 s->move->disks[0]->from);
-        return job_sleep(s->job, USEC_PER_MSEC + usec / 32, s->err);
+        return job_block_job_linger(s->job, MIRROR(s, s->move->disks[0]), begun, s->err);
 }
 
 /* --- copying */
@@ -184,37 +170,20 @@ static int qmp_fills_holes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
         return r < 0 ? r : after > before;
 }
 
-static int wait_for_job(Session *s, const MoveDisk *d, const char *wanted)
-{
-        for (uint64_t begun = now_usec();;) {
-                int r = read_jobs(s);
-                const char *status = get_status(s, d);
-
-                /* If it has ended, the next command says so. */
-                if (r < 0 || !status || str_eq(status, wanted) || str_eq(status, "concluded"))
-                        return r;
-                r = linger(s, begun);
-                if (r < 0)
-                        return r;
-        }
-}
-
 /* From "ready" on, it notes every write of the guest. On standby, it does not touch the target. */
 static int hold_job(Session *s, const MoveDisk *d)
 {
-        int r = wait_for_job(s, d, "ready");
+        int r = job_block_job_await(s->job, MIRROR(s, d), BLOCK_JOB_READY, &s->status, s->err);
 
         if (r >= 0)
                 r = execute(s, "job-pause", TEXTS("id", NAME(d)), NULL);
-        return r < 0 ? r : wait_for_job(s, d, "standby");
+        return r < 0 ? r : job_block_job_await(s->job, MIRROR(s, d), BLOCK_JOB_STANDBY, &s->status, s->err);
 }
 
+/* If the job has ended, the next query says why. */
 static int set_job_speed(Session *s, const MoveDisk *d, uint64_t speed)
 {
-        int r = execute(s, "block-job-set-speed",
-                        move_with(TEXTS("device", NAME(d)), "speed", json_object_new_uint64(speed)), NULL);
-
-        return r == -EREMOTEIO ? 0 : r; /* the job has ended: the next query says why */
+        return job_block_job_set_speed(s->job, MIRROR(s, d), speed, &s->status, s->err);
 }
 
 static int qmp_resume(Job *j, Move *m, const MoveDisk *d, uint64_t speed, struct storaged_error *err)
@@ -271,12 +240,12 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         AUTO_JSON *nodes = NULL, *stats = NULL;
         DiskGraph graphs[MOVE_DISKS_MAX] = { 0 };
         const char *drivers[MOVE_DISKS_MAX] = { 0 };
-        MirrorProgress guest = { 0 };
+
         int r = read_nodes(&s, &nodes);
 
         if (r >= 0)
                 r = query(&s, "query-blockstats", &stats);
-        graph_count_writes(stats, &guest);
+
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++) {
                 MoveDisk *d = m->disks[i];
                 json_object *row = json_find_row(stats, "node-name", d->source.use.disk.node_name);
@@ -295,7 +264,7 @@ static int qmp_start(Job *j, Move *m, uint64_t speed, struct storaged_error *err
                 r = save(&s);
         for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
                 r = start_disk(&s, m->disks[i], drivers[i], &graphs[i], speed,
-                               guest.is_idle || !mirror_yields(m) ? BUFFER_BYTES : GENTLE_BUFFER_BYTES);
+                               mirror_get_buffer(m, graph_is_idle(stats)));
         return r;
 }
 
@@ -309,52 +278,47 @@ static int flush_target(Session *s, const MoveDisk *d)
 /* A job whose thin target is full pauses, and repeats the write when it is resumed. The guest notices nothing. */
 static int feed_job(Session *s, MoveDisk *d)
 {
-        AUTO_JSON *jobs = NULL;
-        int r = query(s, "query-block-jobs", &jobs);
+        int r = room_add(s->job, d, s->err) ?: flush_target(s, d);
 
-        if (r < 0 || !str_eq(json_get_string(json_find_row(jobs, "device", NAME(d)), "io-status"), "nospace"))
-                return r;
-        r = room_add(s->job, d, s->err) ?: flush_target(s, d);
         return r ?: execute(s, "job-resume", TEXTS("id", NAME(d)), NULL);
 }
 
-/* How many jobs have this status; an error if one has ended. */
-static int count_jobs(Session *s, const char *wanted)
+/* How many jobs are in this state; an error if one has ended. */
+static int count_jobs(Session *s, enum block_job_state wanted)
 {
-        int n = 0, r = read_jobs(s);
+        int n = 0;
 
-        MOVE_EACH_DISK_WHILE (d, s->move, r >= 0) {
-                const char *status = get_status(s, d),
-                           *why = json_get_string(json_find_row(s->jobs, "id", NAME(d)), "error");
+        s->done = s->total = 0;
+        MOVE_EACH_DISK (d, s->move) {
+                int r = read_job(s, d);
 
                 /* Pending without our job-complete: block-job-cancel has turned it into a copy that won't switch. */
-                if (!status || str_eq(status, "concluded") || (str_eq(status, "pending") && !str_eq(wanted, "pending")))
+                if (r >= 0 && (block_job_has_ended(&s->status) ||
+                               (s->status.state == BLOCK_JOB_PENDING && wanted != BLOCK_JOB_PENDING)))
                         return error_set(s->err, -EIO, "the mirror of '%s' to '%s' failed: %s", d->from, d->to,
-                                         why ? why : "it was cancelled in QEMU");
-                n += str_eq(status, wanted);
-                if (d->plan.thin_step > 0 && (str_eq(status, "paused") || str_eq(status, "standby")))
+                                         s->status.error ?: "it was cancelled in QEMU");
+                if (r >= 0 && d->plan.thin_step > 0 && s->status.is_full)
                         r = feed_job(s, d);
+                if (r < 0)
+                        return r;
+                n += s->status.state == wanted;
+                s->done += s->status.done;
+                s->total += s->status.total;
         }
-        return r < 0 ? r : n;
+        return n;
 }
 
 static int qmp_poll(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
 {
         SESSION(s, false);
-        AUTO_JSON *devices = NULL;
         MirrorProgress p = { 0 };
         DriverNotes *notes = s.notes;
-        int n = count_jobs(&s, "ready"), r = n < 0 ? n : query(&s, "query-blockstats", &devices);
+        int n = count_jobs(&s, BLOCK_JOB_READY);
 
-        if (r < 0)
-                return r;
-        graph_count_writes(devices, &p);
-        MOVE_EACH_DISK (d, m) {
-                json_object *job = json_find_row(s.jobs, "id", NAME(d));
-
-                p.done += json_get_uint(job, "current-progress", 0);
-                p.total += json_get_uint(job, "total-progress", 0);
-        }
+        if (n < 0)
+                return n;
+        p.done = s.done;
+        p.total = s.total;
         if (notes->first_pass == 0 || p.done < notes->first_pass || p.total - p.done > CLOSE_BYTES)
                 notes->close_usec = now_usec();
         /* If the mirror does not advance, its target may hang, and pausing the guest would block QEMU on it. */
@@ -409,14 +373,14 @@ static int resume_guest(Session *s)
         return save(s);
 }
 
-static int wait_for_all(Session *s, const char *status)
+static int wait_for_all(Session *s, enum block_job_state state)
 {
         for (uint64_t begun = now_usec();;) {
-                int r = count_jobs(s, status);
+                int r = count_jobs(s, state);
 
                 if (r < 0 || (size_t) r == s->move->n_disks)
                         return r;
-                if (now_usec() - begun > PAUSE_AFTER_USEC && !s->notes->is_paused && str_eq(status, "ready")) {
+                if (now_usec() - begun > PAUSE_AFTER_USEC && !s->notes->is_paused && state == BLOCK_JOB_READY) {
                         r = pause_guest(s, note_pause);
                         if (s->notes->is_paused)
                                 job_log(s->job,
@@ -429,15 +393,15 @@ static int wait_for_all(Session *s, const char *status)
         }
 }
 
-/* QEMU refuses a job that has just filled its thin target. */
+/* QEMU refuses a job that has just filled its thin target. Counting the jobs feeds that, or says why it has ended. */
 static int complete_job(Session *s, MoveDisk *d)
 {
         for (uint64_t begun = now_usec();;) {
-                int r = execute(s, "job-complete", TEXTS("id", NAME(d)), NULL);
+                int r = job_block_job_pivot(s->job, MIRROR(s, d), &s->status, s->err);
 
-                if (r != -EREMOTEIO || d->plan.thin_step == 0)
+                if (r < 0 || !s->status.is_refused)
                         return r;
-                r = count_jobs(s, "pending");
+                r = count_jobs(s, s->status.state == BLOCK_JOB_PENDING ? BLOCK_JOB_READY : BLOCK_JOB_PENDING);
                 if (r >= 0)
                         r = linger(s, begun);
                 if (r < 0)
@@ -460,14 +424,6 @@ static int commit(Session *s)
         return job_guest_switch(s->job, &m->disks[0]->source.use.guest, pairs, m->n_disks, s->err);
 }
 
-static bool has_failed(const Session *s)
-{
-        MOVE_EACH_DISK (d, s->move)
-                if (json_get(json_find_row(s->jobs, "id", NAME(d)), "error"))
-                        return true;
-        return false;
-}
-
 /* What scripts that talk to QEMU have to know. */
 static void report_changes(Job *j, const MoveDisk *d)
 {
@@ -482,20 +438,21 @@ static void report_changes(Job *j, const MoveDisk *d)
 static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 {
         SESSION(s, true);
+        bool has_failed = false;
         uint64_t begun;
         int r = job_guest_await_turn(j, &s.control, err) ?: qmp_set_speed(j, m, 0, err);
 
         if (r >= 0)
-                r = wait_for_all(&s, "ready");
+                r = wait_for_all(&s, BLOCK_JOB_READY);
         begun = now_usec();
         if (r >= 0)
                 r = pause_guest(&s, note_pause);
         if (r >= 0) /* pausing puts the jobs on standby for a moment */
-                r = wait_for_all(&s, "ready");
+                r = wait_for_all(&s, BLOCK_JOB_READY);
         MOVE_EACH_DISK_WHILE (d, m, r >= 0)
                 r = complete_job(&s, d);
         if (r >= 0)
-                r = wait_for_all(&s, "pending");
+                r = wait_for_all(&s, BLOCK_JOB_PENDING);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.pending"), err);
         if (r >= 0)
@@ -507,9 +464,11 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
                 if (r >= 0)
                         r = move_check_fault(fault_point("move.finalized"), err);
         }
-        if (r >= 0)
-                r = read_jobs(&s);
-        if (r >= 0 && !has_failed(&s))
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0) {
+                r = read_job(&s, d);
+                has_failed |= s.status.error != NULL;
+        }
+        if (r >= 0 && !has_failed)
                 r = resume_guest(&s);
         if (r >= 0)
                 job_log(j, "the switch took %u ms", (unsigned) ((now_usec() - begun) / USEC_PER_MSEC));
@@ -524,17 +483,16 @@ static int qmp_complete(Job *j, Move *m, struct storaged_error *err)
 static int read_commit(Session *s, const MoveDisk *d, enum guest_names *ret)
 {
         if (outcome_is_in_config(s->move, d))
-                return job_guest_which(s->job, &d->source.use.guest, d->source.use.disk.slot, d->from, d->to, ret,
-                                       s->err);
+                return job_guest_which(s->job, &d->source.use.guest, d->from, d->to, ret, s->err);
         *ret = outcome_in_notes(s->move, d);
         return 0;
 }
 
 /* Takes one step towards the end of the disk's job. */
-static int end_job(Session *s, const MoveDisk *d, const char *status)
+static int end_job(Session *s, const MoveDisk *d)
 {
         enum guest_names names = GUEST_NAMES_FROM;
-        int r = str_eq(status, "pending") ? read_commit(s, d, &names) : 0;
+        int r = s->status.state == BLOCK_JOB_PENDING ? read_commit(s, d, &names) : 0;
 
         /* If somebody has continued the guest, finalizing could crash it. The source is still as new as the target. */
         if (r >= 0 && names == GUEST_NAMES_TO)
@@ -545,11 +503,9 @@ static int end_job(Session *s, const MoveDisk *d, const char *status)
                 r = save(s);
         if (r < 0)
                 return r;
-        r = execute(s,
-                    str_eq(status, "concluded") ? "job-dismiss"
-                    : names == GUEST_NAMES_TO   ? "job-finalize"
-                                                : "job-cancel",
-                    TEXTS("id", NAME(d)), NULL);
+        if (names != GUEST_NAMES_TO)
+                return job_block_job_abort(s->job, MIRROR(s, d), &s->status, s->err);
+        r = execute(s, "job-finalize", TEXTS("id", NAME(d)), NULL);
         return r == -EREMOTEIO ? 0 : r; /* its status has changed meanwhile */
 }
 
@@ -557,13 +513,15 @@ static int end_jobs(Session *s)
 {
         for (uint64_t begun = now_usec();;) {
                 bool is_over = true;
-                int r = read_jobs(s);
+                int r = 0;
 
-                MOVE_EACH_DISK_WHILE (d, s->move, r >= 0)
-                        if (get_status(s, d)) {
-                                is_over = false;
-                                r = end_job(s, d, get_status(s, d));
-                        }
+                MOVE_EACH_DISK_WHILE (d, s->move, r >= 0) {
+                        r = read_job(s, d);
+                        if (r < 0 || s->status.state == BLOCK_JOB_NONE)
+                                continue;
+                        is_over = false;
+                        r = end_job(s, d);
+                }
                 if (r >= 0 && !is_over)
                         r = linger(s, begun);
                 if (r < 0 || is_over)

@@ -8,10 +8,8 @@
 #include "core/move/journal.h"
 
 typedef struct MirrorProgress {
-        uint64_t done, total;        /* of all disks */
-        bool is_ready;               /* `complete` may be called */
-        uint64_t n_writes, write_ns; /* the guest's writes since its start, and their time; 0: unknown */
-        bool is_idle;                /* it is known not to have used its disks lately */
+        uint64_t done, total; /* of all disks */
+        bool is_ready;        /* `complete` may be called */
 } MirrorProgress;
 
 typedef struct MirrorDriver {
@@ -37,8 +35,8 @@ typedef struct MirrorDriver {
         int (*settle)(Job *j, Move *m, enum move_side *ret, struct storaged_error *err);
 } MirrorDriver;
 
-/* Whether the mirror slows down for its guest. Whoever lifts the limit explicitly wants full speed. */
-bool mirror_yields(const Move *m);
+/* How many bytes the mirror of one disk may have in flight. */
+uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle);
 /* NULL if the disks of such guests can't be mirrored. */
 const MirrorDriver *mirror_find_driver(enum guest_owner owner);
 

@@ -49,16 +49,12 @@ int graph_list_nodes(json_object *stats, StrList *names)
         return r;
 }
 
-void graph_count_writes(json_object *devices, MirrorProgress *p)
+bool graph_is_idle(json_object *devices)
 {
-        p->is_idle = true;
-        JSON_EACH (device, devices) {
-                json_object *stats = json_get(device, "stats");
-
-                p->n_writes += json_get_uint(stats, "wr_operations", 0);
-                p->write_ns += json_get_uint(stats, "wr_total_time_ns", 0);
-                p->is_idle &= json_get_uint(stats, "idle_time_ns", IDLE_NS) >= IDLE_NS;
-        }
+        JSON_EACH (device, devices)
+                if (json_get_uint(json_get(device, "stats"), "idle_time_ns", IDLE_NS) < IDLE_NS)
+                        return false;
+        return true;
 }
 
 static json_object *find_node(json_object *nodes, json_object *stats)

@@ -14,8 +14,8 @@ typedef struct DiskGraph {
 
 /* Adds the names of all nodes in a row of query-blockstats, top down. 0 or -ENOMEM. */
 int graph_list_nodes(json_object *stats, StrList *names);
-/* Adds the guest's writes, and says whether it is idle. `devices`: the answer to query-blockstats. */
-void graph_count_writes(json_object *devices, MirrorProgress *p);
+/* Whether the guest has not used its disks lately. `devices`: the answer to query-blockstats. */
+bool graph_is_idle(json_object *devices);
 /*
  * `stats`: the disk's row of query-blockstats, or NULL; `nodes`: the answer to query-named-block-nodes.
  * `protocol`: QEMU's driver for the source's storage, or NULL. Fails if a mirror would not give the guest what it has

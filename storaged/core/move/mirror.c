@@ -5,9 +5,11 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "core/move/pace.h"
+#include "core/move/driver.h"
 #include "wire/traits.h"
 
+#define BUFFER_BYTES (16u << 20) /* as in QEMU */
+#define GENTLE_BUFFER_BYTES (2u << 20)
 #define POLL_USEC (100 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
 
@@ -22,19 +24,16 @@ const MirrorDriver *mirror_find_driver(enum guest_owner owner)
         return drivers[owner];
 }
 
-bool mirror_yields(const Move *m)
+/* A guest's request queues behind what the mirror has in flight. Whoever lifts the limit explicitly wants full speed.
+ */
+uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle)
 {
-        return limit_get_requested(m->limit) != 0;
+        return is_guest_idle || limit_get_requested(m->limit) == 0 ? BUFFER_BYTES : GENTLE_BUFFER_BYTES;
 }
 
-/* A limit is only an upper bound. */
-static uint64_t get_speed(const Move *m, const Pace *pace)
+static uint64_t get_speed(const Move *m)
 {
-        uint64_t rate = limit_get_rate(m->limit);
-
-        if (mirror_yields(m) && pace->speed > 0 && (rate == 0 || pace->speed < rate))
-                rate = pace->speed;
-        return rate / m->n_disks;
+        return limit_get_rate(m->limit) / m->n_disks;
 }
 
 /*
@@ -104,8 +103,8 @@ static uint64_t get_share(const Move *m)
 
 static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct storaged_error *err)
 {
-        Pace pace = { .n_disks = m->n_disks };
-        uint64_t speed = get_speed(m, &pace), least = UINT64_MAX, gained_usec = now_usec();
+
+        uint64_t speed = get_speed(m), least = UINT64_MAX, gained_usec = now_usec();
         int r = start(j, m, driver, speed, err);
 
         if (r >= 0)
@@ -127,9 +126,9 @@ static int copy_until_ready(Job *j, Move *m, const MirrorDriver *driver, struct 
                                    "limit");
                         gained_usec = now_usec();
                 }
-                pace_update(&pace, &p, now_usec());
-                if (driver->set_speed && speed != get_speed(m, &pace)) {
-                        speed = get_speed(m, &pace);
+
+                if (driver->set_speed && speed != get_speed(m)) {
+                        speed = get_speed(m);
                         r = move_check_fault(fault_point("move.speed"), err) ?: driver->set_speed(j, m, speed, err);
                 }
                 if (r >= 0)

@@ -137,7 +137,7 @@ int move_read_config(Job *j, const GuestUse *use, const MoveDisk *d, enum guest_
 {
         int r = use->guest.vmid > 0 ? node_check_quorum(job_get_core(j), NULL, err) : 0;
 
-        return r < 0 ? r : job_guest_which(j, &use->guest, use->disk.slot, d->from, d->to, ret, err);
+        return r < 0 ? r : job_guest_which(j, &use->guest, d->from, d->to, ret, err);
 }
 
 static int settle_stopped(Job *j, Move *m, struct storaged_error *err)

@@ -10,6 +10,7 @@
 
 #include <sys/param.h>
 
+#include "core/guest/block-job.h"
 #include "core/volume/lock.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
@@ -21,6 +22,8 @@ typedef struct Commit {
         Change *change;
         ChangeDisk *disk;
         const Layer *base, *child;
+        BlockJob block_job;
+        BlockJobStatus status;
         Limit *limit;
         bool is_of_top;
         uint64_t speed, first_pass;
@@ -40,8 +43,7 @@ static int keep_speed(Commit *m, uint64_t done)
         if (speed == m->speed)
                 return 0;
         m->speed = speed;
-        return change_ask(m->job, m->change, m->disk, "speed", with_number(json_object_new_object(), "speed", speed),
-                          NULL, m->err);
+        return job_block_job_set_speed(m->job, &m->block_job, speed, &m->status, m->err);
 }
 
 static int start(Commit *m)
@@ -64,23 +66,17 @@ static int start(Commit *m)
         return r ?: change_fault("merge.started", m->err);
 }
 
-/* *job gets its last state. */
-static int follow(Commit *m, json_object **job)
+static int follow(Commit *m)
 {
         for (uint64_t pause = POLL_MIN_USEC;; pause = MIN(2 * pause, POLL_MAX_USEC)) {
-                uint64_t done, total;
-                int r;
+                int r = job_block_job_read(m->job, &m->block_job, &m->status, m->err);
 
-                json_object_put(TAKE(*job));
-                r = change_ask(m->job, m->change, m->disk, "job", TEXTS("base", m->base->link), job, m->err);
-                if (r < 0 || !str_eq(json_get_string(*job, "state"), "running"))
+                if (r < 0 || m->status.state == BLOCK_JOB_READY || block_job_has_ended(&m->status))
                         return r;
-                done = json_get_uint(*job, "done", 0);
-                total = json_get_uint(*job, "total", 0);
-                if (m->first_pass == 0 && done > 0)
-                        m->first_pass = total;
-                job_progress(m->job, done, total);
-                r = keep_speed(m, done) ?: job_sleep(m->job, pause, m->err);
+                if (m->first_pass == 0 && m->status.done > 0)
+                        m->first_pass = m->status.total;
+                job_progress(m->job, m->status.done, m->status.total);
+                r = keep_speed(m, m->status.done) ?: job_sleep(m->job, pause, m->err);
                 if (r < 0)
                         return r;
         }
@@ -96,23 +92,28 @@ static int pivot(Commit *m)
         r = r ?: keep_speed(m, m->first_pass = 1);
         r = r ?: job_lock_volume(m->job, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &c->lock, m->err);
         r = r ?: change_pause(m->job, c, m->err);
-        return r ?: change_ask(m->job, c, m->disk, "pivot", TEXTS("base", m->base->link), NULL, m->err);
+        r = r ?: job_block_job_pivot(m->job, &m->block_job, &m->status, m->err);
+        if (r < 0 || block_job_has_ended(&m->status))
+                return r;
+        return job_block_job_await(m->job, &m->block_job, BLOCK_JOB_CONCLUDED, &m->status, m->err);
 }
 
 static int commit(Commit *m)
 {
-        AUTO_JSON *job = NULL;
         Change *c = m->change;
-        int r = start(m) ?: follow(m, &job);
+        int r;
 
-        if (r >= 0 && str_eq(json_get_string(job, "state"), "ready"))
+        m->block_job = (BlockJob) { &c->guest, NULL, GUEST_MERGE_JOB, m->disk->device, m->base->link };
+        r = start(m) ?: follow(m);
+        if (r >= 0 && m->status.state == BLOCK_JOB_READY)
                 r = pivot(m);
         r = r ?: change_fault("merge.pending", m->err) ?: change_read_open(m->job, c, m->disk, m->err);
         if (r >= 0 && strlist_has(&m->disk->layers.open, m->child->link))
                 r = error_set(m->err, -EIO, "guest %s: the merge of snapshot '%s' failed: %s", c->id, c->name,
-                              json_get_string(job, "error") ?: "it was cancelled, or the storage has failed");
+                              m->status.error ?: "it was cancelled, or the storage has failed");
         if (r < 0)
                 job_log(m->job, "the disk is unharmed, but snapshot '%s' can only be removed now", c->name);
+        block_job_status_deinit(&m->status);
         return r;
 }
 

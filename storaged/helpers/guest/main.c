@@ -4,6 +4,7 @@
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "helpers/guest/block-job.h"
 #include "helpers/guest/control.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/layers.h"
@@ -41,6 +42,11 @@ static bool is_control(const char *op)
         return str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume");
 }
 
+static bool is_for_block_job(const char *op)
+{
+        return str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort");
+}
+
 /* The operation "qmp" has a single command in `args`. */
 static int run_command(const char *op, json_object *guest, json_object *args, json_object **ret,
                        struct storaged_error *err)
@@ -53,6 +59,8 @@ static int run_command(const char *op, json_object *guest, json_object *args, js
                 r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
         if (r >= 0 && str_skip(op, "stack-"))
                 r = stack_run(connection, pid, str_skip(op, "stack-"), args, ret, err);
+        else if (r >= 0 && is_for_block_job(op))
+                r = block_job_run(connection, op, args, ret, err);
         else if (r >= 0 && is_control(op))
                 r = control_run(connection, op, args, ret, err);
         else if (r >= 0)
@@ -123,7 +131,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         const char *root = json_get_string(call, "root") ?: "";
 
         lookup_forget();
-        if (str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op))
+        if (str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op) || is_for_block_job(op))
                 return run_command(op, guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);

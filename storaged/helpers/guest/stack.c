@@ -8,22 +8,20 @@
 #include "helpers/guest/stack.h"
 
 #include <inttypes.h>
-#include <poll.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "helpers/guest/block-job.h"
+#include "wire/guest.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define JOB "storaged-merge" /* a guest has one at a time */
 #define PARKING "storaged-parking"
 #define NAME_SIZE 32
-#define END_WAIT_USEC (60 * USEC_PER_SEC)
-#define POLL_MS 5
 
 /* A layer is its part of the answer to query-blockstats. */
 #define LAYER_EACH(layer, top) for (json_object *layer = (top); layer; layer = json_get(layer, "backing"))
@@ -309,66 +307,9 @@ static int op_commit(Stack *s)
 
         if (r < 0)
                 return r;
-        args = TEXTS("job-id", JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"), "base-node",
-                     find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
+        args = TEXTS("job-id", GUEST_MERGE_JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"),
+                     "base-node", find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
         return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
-}
-
-/* *ret is NULL if there is none. */
-static int read_job(const Stack *s, json_object **ret)
-{
-        AUTO_JSON *jobs = NULL;
-        int r = qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
-
-        *ret = json_object_get(json_find_row(jobs, "id", JOB));
-        return r;
-}
-
-static bool has_ended(json_object *job)
-{
-        return !job || str_eq(json_get_string(job, "status"), "concluded");
-}
-
-static int op_job(Stack *s)
-{
-        AUTO_JSON *job = NULL;
-        int r = read_job(s, &job);
-        const char *state = str_eq(json_get_string(job, "status"), "ready") ? "ready" : "running";
-
-        if (r < 0)
-                return r;
-        *s->ret = TEXTS("state", has_ended(job) ? "ended" : state, "error", json_get_string(job, "error"));
-        return json_add_uint(*s->ret, "done", json_get_uint(job, "current-progress", 0))
-                       ?: json_add_uint(*s->ret, "total", json_get_uint(job, "total-progress", 0));
-}
-
-static int op_speed(Stack *s)
-{
-        return attempt(s, "block-job-set-speed", with_speed(s, TEXTS("device", JOB)));
-}
-
-/* The job refuses the command in some of the states that it passes through. */
-static int end_job(const Stack *s, const char *command)
-{
-        bool is_sent = false;
-
-        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
-                AUTO_JSON *job = NULL;
-                int r = read_job(s, &job);
-
-                if (r < 0 || has_ended(job))
-                        return r;
-                r = is_sent ? 0 : execute(s, command, TEXTS("id", JOB), NULL);
-                if (r < 0 && r != -EREMOTEIO)
-                        return r;
-                is_sent = r >= 0;
-        }
-        return error_set(s->err, -ETIMEDOUT, "QEMU's merge hangs: check the storage");
-}
-
-static int op_pivot(Stack *s)
-{
-        return end_job(s, "job-complete");
 }
 
 static bool is_ours(const Stack *s, const char *path)
@@ -380,7 +321,7 @@ static bool is_ours(const Stack *s, const char *path)
 static int close_unused(Stack *s)
 {
         AUTO_JSON *layers = NULL;
-        int r = end_job(s, "job-cancel") ?: attempt(s, "job-dismiss", TEXTS("id", JOB));
+        int r = block_job_finish(s->qmp, "abort", GUEST_MERGE_JOB, s->err);
 
         r = r ?: read_graph(s);
         if (r >= 0)
@@ -409,8 +350,9 @@ static int unpark(Stack *s)
 
         if (r < 0 || !is_parked(s))
                 return r;
-        r = execute(s, "block-commit", TEXTS("job-id", JOB, "device", PARKING, "base-node", get_name(base)), NULL);
-        r = r ?: op_pivot(s) ?: close_unused(s);
+        r = execute(s, "block-commit", TEXTS("job-id", GUEST_MERGE_JOB, "device", PARKING, "base-node", get_name(base)),
+                    NULL);
+        r = r ?: block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err) ?: close_unused(s);
         return r < 0 || !is_parked(s) ? r : error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage");
 }
 
@@ -483,10 +425,8 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 int (*run)(Stack *s);
 
         } ops[] = {
-                { "check", op_check }, { "show", op_show },           { "pin", op_pin },
-                { "push", op_push },   { "commit", op_commit },       { "job", op_job },
-                { "speed", op_speed }, { "pivot", op_pivot },         { "tidy", op_tidy },
-                { "flush", op_flush }, { "flush-all", op_flush_all },
+                { "check", op_check },   { "show", op_show }, { "pin", op_pin },     { "push", op_push },
+                { "commit", op_commit }, { "tidy", op_tidy }, { "flush", op_flush }, { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

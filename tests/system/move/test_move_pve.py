@@ -82,15 +82,6 @@ class Pve(Moving, DaemonTest):
         self.d.done(upid)
         self.ends_on(self.new)
 
-    def test_the_mirror_yields_to_a_guest_whose_writes_are_slow(self):
-        upid, hold = self.hold_at("ready")
-        self.guest.qmp("qom-set", path="limits", property="limits", value={"iops-write": 2})
-        wait_until(lambda: [j["speed"] for j in self.guest.qmp("query-block-jobs")] == [32 << 20], "the mirror slows down", PATIENCE, 0.05)
-        self.guest.qmp("qom-set", path="limits", property="limits", value={"iops-write": 0})
-        hold.unlink()
-        self.d.done(upid)
-        self.ends_on(self.new)
-
     def test_a_cancelled_move_leaves_nothing(self):
         upid = self.begin(self.old, "two", bwlimit=1)
         wait_until(lambda: self.guest.qmp("query-jobs"), "the copy begins", PATIENCE, 0.05)

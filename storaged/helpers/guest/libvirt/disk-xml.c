@@ -56,6 +56,14 @@ void xml_remove(xmlNode *node)
         xmlFreeNode(node);
 }
 
+xmlNode *disk_xml_find(xmlDoc *doc, const char *target)
+{
+        DISK_EACH (disk, doc)
+                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), target))
+                        return disk;
+        return NULL;
+}
+
 char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
 {
         AUTO(freep) char *dir = (char *) xmlNodeGetContent(xml_child(xml_child(pool, "target"), "path"));

@@ -24,6 +24,8 @@ char *xml_to_text(xmlDoc *doc);
         for (xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "devices"), "disk"); disk; \
              disk = xml_next(disk->next, "disk"))
 
+/* The <disk> with that target, such as vda. Borrowed, or NULL. */
+xmlNode *disk_xml_find(xmlDoc *doc, const char *target);
 /* The path of the source's volume in that <pool>, which may be NULL. The caller frees it; NULL: it has none. */
 char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source);
 /* place_describe() for the source of a <disk> or <mirror>. */

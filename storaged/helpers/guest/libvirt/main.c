@@ -7,6 +7,8 @@
 #include <libxml/parser.h>
 
 #include "base/fault.h"
+#include "base/macro.h"
+#include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/fill.h"
@@ -28,67 +30,9 @@ typedef struct Call {
         json_object **ret;
 } Call;
 
-/* The copy yields when the guest's writes get slow. */
-static int add_writes(const Call *c)
-{
-        virTypedParameter stats[16];
-        long long n_writes = 0, write_ns = 0;
-        int n = sizeof(stats) / sizeof(stats[0]);
-
-        if (virDomainBlockStatsFlags(c->domain, c->disk, stats, &n, 0) < 0)
-                return 0;
-        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_REQ, &n_writes);
-        (void) virTypedParamsGetLLong(stats, n, VIR_DOMAIN_BLOCK_STATS_WRITE_TOTAL_TIMES, &write_ns);
-        return json_add_int(*c->ret, "writes", n_writes) ?: json_add_int(*c->ret, "write-ns", write_ns);
-}
-
-/* The highest byte written to the copy's device. libvirt lists it last among the images of its disk. */
-static int add_copy_end(const Call *c)
-{
-        virDomainStatsRecord **records = NULL;
-        unsigned long long end = 0;
-        int n = virDomainListGetStats((virDomain *[]) { c->domain, NULL }, VIR_DOMAIN_STATS_BLOCK, &records,
-                                      VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING);
-        bool is_ours = false;
-
-        for (int i = 0; n > 0 && i < records[0]->nparams; i++) {
-                const virTypedParameter *p = &records[0]->params[i];
-
-                if (str_ends_with(p->field, ".name") && p->type == VIR_TYPED_PARAM_STRING)
-                        is_ours = str_eq(p->value.s, c->disk);
-                if (is_ours && str_ends_with(p->field, ".allocation"))
-                        end = p->value.ul;
-        }
-        virDomainStatsRecordListFree(records);
-        return json_add_uint(*c->ret, "copy-end", end);
-}
-
-/* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
-static bool copies_to_image_on_device(json_object *guest, const char *key)
-{
-        json_object *disk = key ? json_find_row(json_get(guest, "disks"), "key", key) : NULL;
-        const char *path = json_get_string(json_get(disk, "mirror"), "path");
-
-        return path && path_is_device(path) && str_ends_with(path, ".qcow2");
-}
-
 static int op_describe(const Call *c, struct storaged_error *err)
 {
-        virDomainBlockJobInfo job = { 0 };
-        int r;
-
-        /* This also waits for a request that a killed process has left in libvirtd. It fails for a stopped guest. */
-        if (c->disk && virDomainGetBlockJobInfo(c->domain, c->disk, &job, 0) < 0 &&
-            virGetLastErrorCode() == VIR_ERR_OPERATION_TIMEOUT)
-                return domain_fail("read the state of the copy", err);
-        r = domain_describe(c->domain, c->places, c->ret, err);
-        if (r >= 0 && job.end > 0)
-                r = add_writes(c);
-        if (r >= 0 && copies_to_image_on_device(*c->ret, c->disk))
-                r = add_copy_end(c);
-        if (r >= 0)
-                r = json_add_uint(*c->ret, "done", job.cur);
-        return r < 0 ? r : json_add_uint(*c->ret, "total", job.end);
+        return domain_describe(c->domain, c->places, c->ret, err);
 }
 
 static int op_switch(const Call *c, struct storaged_error *err)
@@ -99,8 +43,12 @@ static int op_switch(const Call *c, struct storaged_error *err)
 /* Not SYNCHRONOUS_WRITES: cancelling such a copy can crash QEMU 7.2. */
 static int op_copy(const Call *c, struct storaged_error *err)
 {
-        virTypedParameter speed = { VIR_DOMAIN_BLOCK_COPY_BANDWIDTH, VIR_TYPED_PARAM_ULLONG,
-                                    .value.ul = json_get_uint(c->args, "speed", 0) };
+        virTypedParameter params[] = {
+                { VIR_DOMAIN_BLOCK_COPY_BANDWIDTH, VIR_TYPED_PARAM_ULLONG,
+                  .value.ul = json_get_uint(c->args, "speed", 0) },
+                { VIR_DOMAIN_BLOCK_COPY_BUF_SIZE, VIR_TYPED_PARAM_ULLONG,
+                  .value.ul = json_get_uint(c->args, "buffer", 0) },
+        };
         AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0);
         AUTO(freep) char *text = NULL;
         virDomainBlockInfo info;
@@ -122,29 +70,9 @@ static int op_copy(const Call *c, struct storaged_error *err)
         if (r < 0)
                 return r;
         text = xml_to_text(doc);
-        r = virDomainBlockCopy(c->domain, c->disk, text, &speed, 1,
+        r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
                                VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
         return r < 0 ? domain_fail("start the copy", err) : 0;
-}
-
-static int op_speed(const Call *c, struct storaged_error *err)
-{
-        int r = virDomainBlockJobSetSpeed(c->domain, c->disk, json_get_uint(c->args, "speed", 0),
-                                          VIR_DOMAIN_BLOCK_JOB_SPEED_BANDWIDTH_BYTES);
-
-        return r < 0 ? domain_fail("limit the copy", err) : 0;
-}
-
-static int op_pivot(const Call *c, struct storaged_error *err)
-{
-        int r = virDomainBlockJobAbort(c->domain, c->disk, VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT);
-
-        return r < 0 ? domain_fail("switch to the copy", err) : 0;
-}
-
-static int op_abort(const Call *c, struct storaged_error *err)
-{
-        return virDomainBlockJobAbort(c->domain, c->disk, 0) < 0 ? domain_fail("cancel the copy", err) : 0;
 }
 
 static int op_destroy(const Call *c, struct storaged_error *err)
@@ -156,8 +84,10 @@ static const struct {
         const char *name;
         int (*run)(const Call *c, struct storaged_error *err);
 } ops[] = {
-        { "describe", op_describe }, { "switch", op_switch }, { "copy", op_copy },       { "speed", op_speed },
-        { "pivot", op_pivot },       { "abort", op_abort },   { "destroy", op_destroy },
+        { "describe", op_describe },
+        { "switch", op_switch },
+        { "copy", op_copy },
+        { "destroy", op_destroy },
 };
 
 static int list_domains(virConnect *connection, json_object *places, json_object **ret, struct storaged_error *err)
@@ -196,7 +126,7 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         AUTO(virConnectClosep) virConnect *connection = connect_below(json_get_string(call, "root") ?: "");
         AUTO(virDomainFreep) virDomain *domain = NULL;
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
-        Call c = { NULL, args, json_get(args, "places"), json_get_string(json_get(guest, "disk"), "key"), ret };
+        Call c = { NULL, args, json_get(args, "places"), json_get_string(args, "disk"), ret };
         char point[64];
 
         if (!connection)
@@ -216,6 +146,8 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
+        if (str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort"))
+                return block_job_run_in_domain(domain, op, args, ret, err) ?: fault_point(point);
         if (str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume"))
                 return control_run_in_domain(domain, op, args, ret, err) ?: fault_point(point);
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)

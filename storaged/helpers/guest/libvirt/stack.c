@@ -14,13 +14,13 @@
 
 #include <libvirt/libvirt-qemu.h>
 #include <libxml/parser.h>
-#include <poll.h>
 
 #include "base/blockdev.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/place.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
@@ -28,7 +28,6 @@
 
 #define PARKING "/var/lib/libvirt/images"
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
-#define POLL_MS 5
 
 #define LAYER_EACH(layer, top) \
         for (xmlNode *layer = (top); xml_child(layer, "source"); layer = xml_child(layer, "backingStore"))
@@ -74,14 +73,6 @@ static bool set_path(xmlNode *layer, const char *path)
         return xml_set(source, xml_get(source, "dev") ? "dev" : "file", path);
 }
 
-static xmlNode *find_disk(const Stack *s, xmlDoc *doc)
-{
-        DISK_EACH (disk, doc)
-                if (str_eq(get_target(disk), s->disk))
-                        return disk;
-        return NULL;
-}
-
 static bool is_link(const xmlNode *layer)
 {
         return str_skip(get_path(layer), LAYER_LINKS "/");
@@ -93,7 +84,7 @@ static int read_disk(Stack *s)
 
         xmlFreeDoc(TAKE(s->live));
         r = domain_read_xml(s->domain, 0, &s->live, s->err);
-        s->top = find_disk(s, s->live);
+        s->top = disk_xml_find(s->live, s->disk);
         return r < 0 || s->top ? r : error_set(s->err, -ENODEV, "it no longer has the disk %s", s->disk);
 }
 
@@ -114,19 +105,6 @@ static int read_job(Stack *s, virDomainBlockJobInfo *ret)
         return read_disk(s) ?: r;
 }
 
-static bool is_ready(const Stack *s)
-{
-        return str_eq(xml_get(xml_child(s->top, "mirror"), "ready"), "yes");
-}
-
-/* libvirt names a job only by its disk, so another one may have replaced ours, which writes to `target`. */
-static bool is_replaced(const Stack *s, const char *target)
-{
-        const xmlNode *mirror = xml_child(s->top, "mirror");
-
-        return mirror && !str_eq(get_path(mirror), target);
-}
-
 static int op_check(Stack *s)
 {
         AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
@@ -137,7 +115,7 @@ static int op_check(Stack *s)
                 return r;
         if (job.type != 0)
                 return error_set(s->err, -EBUSY, "its disk %s has a block job: wait for it", s->disk);
-        if (xml_child(find_disk(s, stored), "backingStore"))
+        if (xml_child(disk_xml_find(stored, s->disk), "backingStore"))
                 return error_set(s->err, -EBUSY,
                                  "its definition would still list the old layers: remove the <backingStore> of %s with "
                                  "`virsh edit` first",
@@ -213,49 +191,10 @@ static int op_commit(Stack *s)
         return check_call(s, r, "start the merge");
 }
 
-static int op_job(Stack *s)
-{
-        virDomainBlockJobInfo job = { 0 };
-        int r = read_job(s, &job);
-
-        if (r < 0)
-                return r;
-        if (is_replaced(s, json_get_string(s->args, "base")))
-                job = (virDomainBlockJobInfo) { 0 };
-        *s->ret = TEXTS("state", job.type == 0 ? "ended" : is_ready(s) ? "ready" : "running");
-        return json_add_uint(*s->ret, "done", job.cur) ?: json_add_uint(*s->ret, "total", job.end);
-}
-
-static int op_speed(Stack *s)
-{
-        /* It fails if the job has just ended. */
-        (void) virDomainBlockJobSetSpeed(s->domain, s->disk, json_get_uint(s->args, "speed", 0),
-                                         VIR_DOMAIN_BLOCK_JOB_SPEED_BANDWIDTH_BYTES);
-        return 0;
-}
-
-/*
- * Pivots to `target`; NULL: cancels the job. libvirt refuses while the job is on standby, or is already ending. The
- * layers show what came of it.
- */
+/* Pivots to `target`; NULL: cancels the job. The layers show what came of it. */
 static int end_job(Stack *s, const char *target)
 {
-        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
-                virDomainBlockJobInfo job = { 0 };
-                int r = read_job(s, &job);
-
-                if (r < 0 || job.type == 0 || (target && is_replaced(s, target)))
-                        return r;
-                if (!target || is_ready(s))
-                        (void) virDomainBlockJobAbort(s->domain, s->disk,
-                                                      target ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
-        }
-        return error_set(s->err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", s->disk);
-}
-
-static int op_pivot(Stack *s)
-{
-        return end_job(s, json_get_string(s->args, "base") ?: "");
+        return block_job_finish_in_domain(s->domain, s->disk, target, s->err) ?: read_disk(s);
 }
 
 /* --- parking */
@@ -266,7 +205,7 @@ static int respell_definition(const Stack *s, bool has_detour)
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *path = NULL, *text = NULL;
         int r = read_stored(s, &doc);
-        xmlNode *disk = find_disk(s, doc);
+        xmlNode *disk = disk_xml_find(doc, s->disk);
         const char *old = get_path(disk);
 
         if (r < 0 || (has_detour ? !str_eq(old, get_path(s->top)) : place_skip_detour(old) == old))
@@ -459,8 +398,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 int (*run)(Stack *s);
         } ops[] = {
                 { "check", op_check },         { "show", op_show },     { "pin", op_pin },
-                { "push", op_push },           { "commit", op_commit }, { "job", op_job },
-                { "speed", op_speed },         { "pivot", op_pivot },   { "tidy", op_tidy },
+                { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
                 { "flush-all", op_flush_all },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };

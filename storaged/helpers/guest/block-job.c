@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/block-job.h"
+
+#include <poll.h>
+
+#include "base/clock.h"
+#include "base/str.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+
+#define END_WAIT_USEC (60 * USEC_PER_SEC)
+#define POLL_MS 5
+
+static const char *name_state(const char *status)
+{
+        if (!status)
+                return "none";
+        if (str_eq(status, "ready") || str_eq(status, "standby") || str_eq(status, "pending") ||
+            str_eq(status, "concluded"))
+                return status;
+        return "running";
+}
+
+static int read_status(Qmp *q, const char *id, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *jobs = NULL;
+        int r = qmp_call(q, "query-block-jobs", NULL, &jobs, err);
+        json_object *job = json_find_row(jobs, "device", id);
+        const char *status = json_get_string(job, "status");
+        bool is_paused = str_eq(status, "paused") || str_eq(status, "standby");
+
+        if (r < 0)
+                return r;
+        *ret = TEXTS("state", name_state(status), "error", json_get_string(job, "error"));
+        if (json_add_uint(*ret, "done", json_get_uint(job, "offset", 0)) < 0 ||
+            json_add_uint(*ret, "total", json_get_uint(job, "len", 0)) < 0 ||
+            json_add_uint(*ret, "speed", json_get_uint(job, "speed", 0)) < 0 ||
+            json_add_bool01(*ret, "mirror", str_eq(json_get_string(job, "type"), "mirror")) < 0)
+                return -ENOMEM;
+        return json_add_bool01(*ret, "full", is_paused && str_eq(json_get_string(job, "io-status"), "nospace"));
+}
+
+static int act(Qmp *q, const char *op, json_object *args, struct storaged_error *err)
+{
+        const char *id = json_get_string(args, "id") ?: "", *command = "job-complete";
+        AUTO_JSON *request = TEXTS(str_eq(op, "speed") ? "device" : "id", id), *status = NULL;
+        int r = request ? 0 : -ENOMEM;
+
+        if (str_eq(op, "speed")) {
+                command = "block-job-set-speed";
+                r = json_add_uint(request, "speed", json_get_uint(args, "speed", 0));
+        } else if (r >= 0 && str_eq(op, "abort")) {
+                r = read_status(q, id, &status, err);
+                if (str_eq(json_get_string(status, "state"), "none"))
+                        return r;
+                command = str_eq(json_get_string(status, "state"), "concluded") ? "job-dismiss" : "job-cancel";
+        }
+        return r ?: qmp_call(q, command, request, NULL, err);
+}
+
+/* A job refuses each command in some of the states that it passes through. */
+int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        int r = str_eq(op, "job") ? 0 : act(q, op, args, err);
+        bool is_refused = r == -EREMOTEIO;
+
+        if (r < 0 && !is_refused)
+                return r;
+        return read_status(q, json_get_string(args, "id") ?: "", ret, err)
+                       ?: json_add_bool01(*ret, "refused", is_refused);
+}
+
+int block_job_finish(Qmp *q, const char *op, const char *id, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("id", id);
+
+        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
+                AUTO_JSON *status = NULL;
+                int r = args ? block_job_run(q, op, args, &status, err) : -ENOMEM;
+                const char *state = json_get_string(status, "state");
+
+                if (r < 0 || str_eq(state, "none"))
+                        return r;
+                if (str_eq(state, "concluded"))
+                        op = "abort";
+                else if (!json_get_bool(status, "refused", false))
+                        op = "job";
+        }
+        return error_set(err, -ETIMEDOUT, "QEMU's job '%s' hangs: check the storage", id);
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * QEMU's block jobs. storaged-guest and storaged-libvirt have the same operations: job (it only reads), speed, pivot
+ * and abort. Each answers with the BlockJobStatus of core/guest/block-job.h, which also explains them.
+ */
+#include "helpers/guest/qmp.h"
+
+/* `args`: {"id", "speed"?} */
+int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
+/* Repeats "pivot" or "abort" until it is accepted, and waits for the job's end. */
+int block_job_finish(Qmp *q, const char *op, const char *id, struct storaged_error *err);

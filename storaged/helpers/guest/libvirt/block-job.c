@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/block-job.h"
+
+#include <poll.h>
+
+#include "base/clock.h"
+#include "wire/traits.h"
+#include "base/str.h"
+#include "helpers/guest/libvirt/disk-xml.h"
+#include "wire/config/guestconf.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define END_WAIT_USEC (60 * USEC_PER_SEC)
+#define POLL_MS 5
+
+/* The highest byte written to the copy's device. libvirt lists it last among the images of its disk. */
+static uint64_t read_target_end(virDomain *domain, const char *disk)
+{
+        virDomainStatsRecord **records = NULL;
+        unsigned long long end = 0;
+        int n = virDomainListGetStats((virDomain *[]) { domain, NULL }, VIR_DOMAIN_STATS_BLOCK, &records,
+                                      VIR_CONNECT_GET_ALL_DOMAINS_STATS_BACKING);
+        bool is_ours = false;
+
+        for (int i = 0; n > 0 && i < records[0]->nparams; i++) {
+                const virTypedParameter *p = &records[0]->params[i];
+
+                if (str_ends_with(p->field, ".name") && p->type == VIR_TYPED_PARAM_STRING)
+                        is_ours = str_eq(p->value.s, disk);
+                if (is_ours && str_ends_with(p->field, ".allocation"))
+                        end = p->value.ul;
+        }
+        virDomainStatsRecordListFree(records);
+        return end;
+}
+
+/* `copy`: where the disk's <mirror> is; it is empty for a merge below the top, and for a stream. */
+static bool has_target(json_object *args, json_object *copy)
+{
+        const char *target = json_get_string(args, "target"), *path = json_get_string(copy, "path");
+
+        if (json_get(args, "places"))
+                return guestconf_disk_is(copy, target);
+        return !target || !path || str_eq(path, target);
+}
+
+/* The first call also waits for a request that a killed process has left in libvirtd. */
+static int read_status(virDomain *domain, json_object *args, bool with_end, json_object **ret,
+                       struct storaged_error *err)
+{
+        const char *disk = json_get_string(args, "disk") ?: "", *path;
+        AUTO_JSON *copy = json_object_new_object();
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        virDomainBlockJobInfo job = { 0 };
+        const xmlNode *node, *mirror;
+        int r = virDomainGetBlockJobInfo(domain, disk, &job, VIR_DOMAIN_BLOCK_JOB_INFO_BANDWIDTH_BYTES) < 0
+                        ? domain_fail("read the disk's job", err)
+                        : 0;
+
+        if (r < 0 && virDomainIsActive(domain) == 0)
+                return error_set(err, -ESRCH, "it is no longer running");
+        if (domain_read_xml(domain, 0, &doc, err) < 0)
+                return err->code;
+        node = disk_xml_find(doc, disk);
+        mirror = xml_child(node, "mirror");
+        if (r < 0 && node)
+                return r;
+        if (mirror && disk_xml_locate(virDomainGetConnect(domain), mirror, json_get(args, "places"), copy) < 0)
+                return -ENOMEM;
+        if ((job.type == 0 && !mirror) || !has_target(args, copy))
+                return (*ret = TEXTS("state", "none")) ? 0 : -ENOMEM;
+        *ret = TEXTS("state", str_eq(xml_get(mirror, "ready"), "yes") ? "ready" : "running");
+        path = json_get_string(copy, "path") ?: "";
+        /* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
+        if (with_end && json_get(copy, "volume") && path_is_device(path) && str_ends_with(path, ".qcow2"))
+                r = json_add_uint(*ret, "target-end", read_target_end(domain, disk));
+        return r ?: json_add_uint(*ret, "done", job.cur) ?: json_add_uint(*ret, "total", job.end) ?: json_add_uint(*ret, "speed", job.bandwidth);
+}
+
+static int act(virDomain *domain, const char *op, json_object *args)
+{
+        const char *disk = json_get_string(args, "disk") ?: "";
+
+        if (str_eq(op, "speed"))
+                return virDomainBlockJobSetSpeed(domain, disk, json_get_uint(args, "speed", 0),
+                                                 VIR_DOMAIN_BLOCK_JOB_SPEED_BANDWIDTH_BYTES);
+        return virDomainBlockJobAbort(domain, disk, str_eq(op, "pivot") ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
+}
+
+/* libvirt refuses while the job is on standby, or is already ending. */
+int block_job_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
+                            struct storaged_error *err)
+{
+        struct storaged_error refusal = STORAGED_ERROR_INIT;
+        int r = read_status(domain, args, str_eq(op, "job"), ret, err);
+        const char *state = json_get_string(*ret, "state");
+
+        if (r < 0 || str_eq(op, "job"))
+                return r;
+        if (str_eq(state, "none") || (str_eq(op, "pivot") && !str_eq(state, "ready")))
+                return json_add_bool01(*ret, "refused", true);
+        if (act(domain, op, args) < 0)
+                (void) domain_fail("steer the disk's job", &refusal);
+        json_object_put(TAKE(*ret));
+        return read_status(domain, args, false, ret, err) ?: json_add_bool01(*ret, "refused", refusal.code < 0) ?: json_add_text(*ret, "error", refusal.text);
+}
+
+int block_job_finish_in_domain(virDomain *domain, const char *disk, const char *target, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (json_add_string(args, "disk", disk) < 0 || json_add_string(args, "target", target) < 0)
+                return -ENOMEM;
+        for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
+                AUTO_JSON *status = NULL;
+                int r = block_job_run_in_domain(domain, target ? "pivot" : "abort", args, &status, err);
+
+                if (r < 0 || str_eq(json_get_string(status, "state"), "none"))
+                        return r;
+        }
+        return error_set(err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", disk);
+}
