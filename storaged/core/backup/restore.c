@@ -17,7 +17,8 @@
 #include "core/guest/inventory.h"
 #include "core/job/thread.h"
 #include "core/nodes/removed.h"
-#include "core/volume/lease.h"
+#include "core/volume/held.h"
+#include "core/volume/ticket.h"
 
 #define LOCK_WAIT_USEC UINT64_C(20000000)
 #define GUESTS_WARNING                                                                                            \
@@ -253,21 +254,26 @@ static int refuse_loss(const Loss *loss, const char *guest, struct storaged_erro
                          loss->id, guest ? " by guest " : "", guest ?: "", loss->what);
 }
 
+static int stop_at_lease(void *userdata, const char *node, const char *volume)
+{
+        (void) userdata, (void) node, (void) volume;
+        return -EEXIST;
+}
+
 static int check_unused(Core *c, void *data, struct storaged_error *err)
 {
         const Losses *lost = data;
 
         VEC_EACH (loss, lost) {
-                AUTO(record_list_deinit) RecordList leases = { 0 };
                 int r;
 
                 if (!(loss->contents & STORAGED_CONTENT_IMAGES))
                         continue;
-                r = lease_list(&c->paths, loss->id, false, &leases, err)
-                            ?: lease_list(&c->paths, loss->id, true, &leases, err);
-                if (r < 0)
+                r = held_each_on(&c->paths, loss->id, false, stop_at_lease, NULL, err)
+                            ?: held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
+                if (r < 0 && r != -EEXIST && r != -EBADMSG)
                         return r;
-                if (leases.n > 0 || record_exists(&c->paths, RECORD_DRAIN, loss->id) != 0)
+                if (r < 0 || record_exists(&c->paths, RECORD_DRAIN, loss->id) != 0)
                         return refuse_loss(loss, NULL, err);
         }
         return 0;

@@ -14,6 +14,7 @@
 #include "base/mounts.h"
 #include "cluster/membership.h"
 #include "core/san/multipath-config.h"
+#include "core/volume/held.h"
 #include "core/volume/ticket.h"
 #include "wire/json.h"
 
@@ -85,6 +86,7 @@ void check_cluster_directory(Doctor *d)
 typedef struct Found {
         Doctor *d;
         StrList members;
+        StrList volumes; /* that were reported */
         unsigned n;
 } Found;
 
@@ -123,31 +125,29 @@ void check_locks(Doctor *d)
 /* --- leases */
 
 /* A record that is damaged is reported by check_records(). */
-static void check_lease(Found *found, const RecordEntry *lease)
+static int check_holder(void *userdata, const char *node, const char *volume)
 {
-        const char *node = json_get_string(lease->data, "node"), *volume = json_get_string(lease->data, "volume");
+        Found *found = userdata;
+        int r = strlist_has(&found->members, node) || found->volumes.n >= DOCTOR_ROWS_MAX
+                        ? 0
+                        : held_add_once(&found->volumes, volume);
 
-        if (!node || !*node || strlist_has(&found->members, node) || found->n >= DOCTOR_ROWS_MAX)
-                return;
-        if (json_get(lease->data, "alias") && !str_eq(json_get_string(lease->data, "alias"), volume))
-                return; /* its copy is reported */
-        found->n++;
-        volume = volume ?: lease->name;
-        doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
-                   "if that node is off for good: pvesm activate VOLUME --force --dead-node NODE, where it is needed",
-                   "'%s' is held by node '%s', which is not a member of the cluster", volume, node);
+        if (r > 0)
+                doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
+                           "if that node is off for good: pvesm activate VOLUME --force --dead-node NODE, where it is "
+                           "needed",
+                           "'%s' is held by node '%s', which is not a member of the cluster", volume, node);
+        return r;
 }
 
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList leases = { 0 };
         Found *found = data;
-        int r = record_list(&c->paths, RECORD_LEASE, &leases, err);
+        int r = held_each(c, check_holder, found, err);
 
-        for (size_t i = 0; i < leases.n; i++)
-                check_lease(found, &leases.items[i]);
-        if (r >= 0 && found->n == 0)
+        if (r >= 0 && found->volumes.n == 0)
                 doctor_row(found->d, "ok", "LEASES", NULL, NULL, "all leases belong to members of the cluster");
+        strlist_deinit(&found->volumes);
         return r;
 }
 

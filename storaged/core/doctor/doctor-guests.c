@@ -4,10 +4,10 @@
 
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
-#include "core/volume/records.h"
 #include "core/pve/manage.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -130,16 +130,16 @@ static void check_held(Round *round, const Guest *g, const Need *n)
 
         if (!s || !s->is_shared || !(need_is_exclusive(n) || need_get_lease(g, n) == NEED_LEASE_TAKE) ||
             need_may_be_overlay(n) || !need_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX ||
-            job_read_records(round->d->job, n->volid, &v, &err) < 0 || lease_holds(&v->lease, c->node) ||
+            job_read_records(round->d->job, n->volid, &v, &err) < 0 || volume_is_held_by(v, c->node) ||
             v->is_shared_disk)
                 return;
         round->n_unheld++;
-        if (lease_is_held(&v->lease))
+        if (!volume_is_free(v))
                 doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
                            "make sure that nothing uses the volume on that node, deactivate it there, then activate it "
                            "here",
                            "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
-                           v->lease.node);
+                           volume_get_holder(v));
         else
                 doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
                            g->owner == GUEST_PVE ? "run `pvesm manage STORAGE`"

@@ -7,6 +7,7 @@
 #include "core/job/work.h"
 #include "core/move/move.h"
 #include "core/nodes/node-call.h"
+#include "core/volume/records.h"
 #include "core/volume/ticket.h"
 
 #define STUCK_S 600
@@ -118,9 +119,7 @@ static bool is_damaged(enum record_kind kind, const RecordEntry *entry)
 {
         if (record_is_temporary(entry))
                 return false;
-        if (entry->data && (kind == RECORD_LEASE || kind == RECORD_LOCAL_LEASE))
-                return !lease_is_valid(entry->data);
-        return !entry->data || (kind == RECORD_TICKET && !ticket_is_valid(entry->data));
+        return !entry->data || !volume_record_is_valid(kind, entry->data);
 }
 
 static int find_damage(Core *c, void *d, struct storaged_error *err)

@@ -82,12 +82,12 @@ int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest
                           err);
 }
 
-int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
-                   struct storaged_error *err)
+int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest, json_object *args,
+                   json_object **ret, struct storaged_error *err)
 {
         const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
 
-        return call_agent(j, agent, NULL, call, ret, err);
+        return call_agent(j, agent, guest, call, ret, err);
 }
 
 static int pass_fault_point(const Guest *guest, const char *when, const char *op, struct storaged_error *err)

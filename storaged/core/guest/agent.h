@@ -28,9 +28,9 @@ int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json
 /* Any operation of an agent. `guest`, `args` and `ret` may be NULL. */
 int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
               struct storaged_error *err);
-/* The same, without a guest, in a process that `hold` keeps for the next call. */
-int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, json_object *args, json_object **ret,
-                   struct storaged_error *err);
+/* The same in a process that `hold` keeps for the next call. */
+int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest, json_object *args,
+                   json_object **ret, struct storaged_error *err);
 /* An operation that both agents have, in the one for the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
 int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err);

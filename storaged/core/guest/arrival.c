@@ -16,8 +16,8 @@
 #include "core/nodes/node-call.h"
 #include "core/ha/store/survivor.h"
 #include "core/nodes/nodes.h"
-#include "core/volume/records.h"
 #include "core/volume/migrate.h"
+#include "core/volume/state.h"
 #include "wire/json-rows.h"
 
 #define SEARCH_PAUSE_USEC USEC_PER_SEC
@@ -26,7 +26,7 @@
 typedef struct Arrival {
         Ticket ticket;
         Guest guest; /* only its id and UUID; zeroed until it is found */
-        Lease lease;
+        enum volume_place place;
         ArrivalFacts facts;
         uint64_t source_since_usec;
         uint64_t searched_usec;
@@ -76,8 +76,8 @@ static bool is_open(Job *j, Arrival *a)
 
         if (job_read_lease(j, a->ticket.volume, &v, &ignored) < 0)
                 return true;
-        a->lease = v->lease;
-        return ticket_is_for(&v->ticket, &v->lease) && v->ticket.created == a->ticket.created &&
+        a->place = volume_get_place(v, a->ticket.target);
+        return volume_is_migrating(v) && v->ticket.created == a->ticket.created &&
                str_eq(v->ticket.target, a->ticket.target) && v->ticket.state != TICKET_COMMITTING;
 }
 
@@ -210,8 +210,8 @@ static int watch_guest(Job *j, void *data, struct storaged_error *err)
                         log_result(a, look(j, a, err), err);
                 return DUTY_E_AGAIN;
         }
-        if (a->facts.is_held && lease_holds(&a->lease, a->ticket.target) && take_step(j, a, ARRIVAL_RESUME, err) < 0 &&
-            err->code != -ECANCELED)
+        if (a->facts.is_held && (a->place == HELD_HERE || a->place == HELD_ARRIVING) &&
+            take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
                 log_warning("%s", err->text);
         return 0;
 }
@@ -266,7 +266,7 @@ static int search(Job *j, void *data, struct storaged_error *err)
 
         if (!is_open(j, a))
                 return 0;
-        if (lease_is_shared(&a->lease) && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
+        if (a->place == HELD_ARRIVING && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
             !(a->guest.uuid && duty_has(job_get_core(j), &guest_duty, a->guest.uuid)))
                 log_result(a, find_guest(j, a, err), err);
         return DUTY_E_AGAIN;

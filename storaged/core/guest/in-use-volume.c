@@ -13,10 +13,10 @@
 #include "core/config/traits.h"
 #include "core/guest/overlays.h"
 #include "core/nodes/running.h"
-#include "core/volume/records.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
 #include "core/volume/managed.h"
+#include "core/volume/state.h"
 #include "core/volume/volume-job.h"
 #include "wire/json-rows.h"
 
@@ -287,7 +287,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         const Core *c = job_get_core(j);
         int r = job_managed_get(j, g->request->storage, err);
 
-        if (r != 0 || lease_is_held(&records->lease) || records->is_shared_disk)
+        if (r != 0 || !volume_is_free(records) || records->is_shared_disk)
                 return r < 0 ? r : 0;
         r = job_inventory_of_configs(j, &confs, err) ?: job_running_find_nodes(j, g->volid, &nodes, err);
         INVENTORY_EACH (guest, &confs) {
@@ -313,19 +313,13 @@ static bool is_idle(const Guest *guest)
 static int check_handover(Job *j, const Checked *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        const VolumeRecords *records = g->request->records;
-        const char *step = json_get_string(g->request->args, "step"), *leaver;
+        const char *step = json_get_string(g->request->args, "step");
+        enum ticket_state decision = str_eq(step, "commit")  ? TICKET_COMMITTING
+                                     : str_eq(step, "abort") ? TICKET_ABORTING
+                                                             : TICKET_NONE;
         int r;
 
-        if (!ticket_is_for(&records->ticket, &records->lease))
-                return 0;
-        if (records->ticket.state == TICKET_PREPARED)
-                leaver = str_eq(step, "commit")  ? records->ticket.source
-                         : str_eq(step, "abort") ? records->ticket.target
-                                                 : "";
-        else
-                leaver = records->ticket.state == TICKET_COMMITTING ? records->ticket.source : records->ticket.target;
-        if (!str_eq(leaver, job_get_core(j)->node) || !lease_is_shared(&records->lease))
+        if (!str_eq(volume_get_leaver(g->request->records, decision), job_get_core(j)->node))
                 return 0;
         r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
         INVENTORY_EACH (guest, &v)

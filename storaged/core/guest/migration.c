@@ -9,11 +9,11 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/guest.h"
-#include "core/volume/records.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/preflight.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
@@ -159,15 +159,15 @@ static int check_identity(Job *j, Check *c, struct storaged_error *err)
                          proof.odd_node, c->storage);
 }
 
-int migrate_check_lease(const Guest *g, const Need *disk, VolumeRecords *v, const char *target,
+int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v, const char *target,
                         struct storaged_error *err)
 {
         if (v->is_moving || disk->mirror)
                 return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
         if (!need_is_unshared(disk) || v->is_shared_disk)
                 return 0;
-        if (lease_is_held(&v->lease))
-                return ticket_prepare(&v->ticket, &v->lease, g->node, target, 0, 0, err);
+        if (!volume_is_free(v))
+                return volume_check_migration(v, g->node, target, err);
         /* Proxmox VE activates volumes by itself, without a lease. */
         if (!disk->is_attached || g->owner == GUEST_PVE)
                 return 0;

@@ -20,6 +20,7 @@
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
 #include "core/ha/store/gate.h"
+#include "core/volume/state.h"
 #include "host/guest-process.h"
 #include "wire/json-rows.h"
 
@@ -128,7 +129,7 @@ static int check_owner(Job *j, const Guest *g, const char *storage, const char *
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
         /* Until the migration is committed, its manager may still continue the source's copy. */
-        if (r >= 0 && str_eq(v->lease.partner, c->node) && !guest_find_failed_disk(g))
+        if (r >= 0 && volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
                 return error_set(err, -EBUSY, "its migration to this node is not committed yet");
         /* Under Proxmox VE, a guest whose configuration is still on this node has run on no other. */
         return r

@@ -11,19 +11,15 @@
 #include "core/config/config.h"
 #include "core/guest/guest.h"
 #include "core/job/record.h"
-#include "core/volume/lease.h"
+#include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
-
-#define BATCH 32 /* of leases: activations wait for the same thread */
 
 typedef struct Listing {
         const char *storage;
         const Type *type;
-        bool is_local;
         json_object *rows;
-        json_object *leases; /* the names of their files, as keys */
-        size_t n_done;
+        json_object *leased; /* the ids of the volumes that have a lease, as keys */
 } Listing;
 
 static const char *volname_of(json_object *row)
@@ -38,66 +34,6 @@ static bool is_disk(json_object *row)
         const char *content = json_get_string(row, "content");
 
         return str_eq(content, "images") || str_eq(content, "rootdir");
-}
-
-/* --- leases */
-
-static int list_leases(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        const Listing *l = data;
-        int r = lease_path(&c->paths, l->storage, "", l->is_local, &dir);
-
-        if (r >= 0)
-                r = fs_list_dir(dir, &names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = json_add_bool01(l->leases, names.items[i], true);
-        return r < 0 && r != -ENOENT
-                       ? error_set(err, r, "storage '%s': can't list its leases: %s", l->storage, fs_strerror(r))
-                       : 0;
-}
-
-static bool has_lease(const Listing *l, json_object *row)
-{
-        AUTO(freep) char *name = NULL, *canonical = NULL;
-
-        return record_name(volname_of(row), &name) < 0 || json_get(l->leases, name) ||
-               record_name(volname_canonical(volname_of(row)), &canonical) < 0 || json_get(l->leases, canonical);
-}
-
-static int add_holders(const Core *c, const Listing *l, json_object *row, struct storaged_error *err)
-{
-        AUTO(freep) char *path = NULL;
-        Lease lease = LEASE_INIT;
-        json_object *holders;
-        int r;
-
-        if (lease_path(&c->paths, l->storage, volname_of(row), l->is_local, &path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = lease_load_listed(path, json_get_string(row, "volid"), &lease, err);
-        if (r < 0 || !lease_is_held(&lease))
-                return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
-        holders = json_ensure(row, "holders", json_object_new_array);
-        if (!holders || lease_add_holders(holders, &lease) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        return 0;
-}
-
-static int read_leases(Core *c, void *data, struct storaged_error *err)
-{
-        Listing *l = data;
-        int r = 0;
-
-        for (size_t n = 0; r >= 0 && n < BATCH && l->n_done < json_count_rows(l->rows); l->n_done++) {
-                json_object *row = json_get_row(l->rows, l->n_done);
-
-                if (!has_lease(l, row))
-                        continue;
-                r = add_holders(c, l, row, err);
-                n++;
-        }
-        return r;
 }
 
 /* --- guests */
@@ -159,8 +95,8 @@ static int add_guest(const Listing *l, const Index *x, bool is_complete, json_ob
                 guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
         if (guest)
                 return json_add_new(row, "guest", guest_to_summary(guest));
-        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || !has_configs(&x->guests) || has_lease(l, row) ||
-            json_get(x->words, volid_get_file_name(volid)))
+        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || !has_configs(&x->guests) ||
+            json_get(l->leased, volid) || json_get(x->words, volid_get_file_name(volid)))
                 return 0;
         return json_add_bool01(row, "orphan", true);
 }
@@ -203,18 +139,16 @@ static int add_snapshots(Job *j, const Listing *l, json_object *row, struct stor
 int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows, struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(job_get_core(j), storage, err);
-        AUTO_JSON *leases = json_object_new_object();
-        Listing l = { .storage = storage, .rows = rows, .leases = leases };
+        AUTO_JSON *leased = json_object_new_object();
+        Listing l = { .storage = storage, .rows = rows, .leased = leased };
         int r = 0;
 
         if (!s)
                 return err->code;
         l.type = s->type;
-        l.is_local = !s->is_shared;
+
         if (details & (DETAILS_GUEST | DETAILS_HOLDERS))
-                r = job_aside(j, list_leases, &l, err);
-        while (r >= 0 && (details & DETAILS_HOLDERS) && l.n_done < json_count_rows(rows))
-                r = job_aside(j, read_leases, &l, err);
+                r = job_held_describe(j, s, rows, details & DETAILS_HOLDERS, leased, err);
         if (r >= 0 && (details & DETAILS_GUEST))
                 r = add_guests(j, &l, err);
         for (size_t i = 0; r >= 0 && (details & DETAILS_SNAPSHOTS) && i < json_count_rows(rows); i++)

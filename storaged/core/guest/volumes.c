@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
-#include "core/volume/records.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -86,7 +86,7 @@ int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, str
         int r = job_read_records(j, volid, &v, err);
 
         if (r >= 0)
-                *ret = (GuestVolumeState) { .is_held = lease_holds(&v->lease, job_get_core(j)->node),
+                *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
                                             .is_contested = !v->is_local && !v->is_shared_disk,
                                             .is_moving = v->is_moving };
         return r;

@@ -6,7 +6,7 @@
  */
 #include "base/vec.h"
 #include "core/job/job.h"
-#include "core/volume/lease.h"
+#include "core/volume/ticket.h"
 
 #define MIGRATION_ID_SIZE 17
 

@@ -11,12 +11,12 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "core/volume/records.h"
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
+#include "core/volume/state.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -149,7 +149,7 @@ static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
 
                 if (r < 0)
                         return r;
-                if (!lease_holds(&v->lease, m->target) || v->ticket.state == TICKET_ABORTING)
+                if (!volume_is_held_by(v, m->target) || v->ticket.state == TICKET_ABORTING)
                         return error_set(err, -EPERM, "the migration of volume '%s' was aborted", v->volid);
         }
         return 0;

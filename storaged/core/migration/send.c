@@ -60,7 +60,7 @@ static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, jso
 
         if (json_add_string(all, "name", s->m->name) < 0 || json_add_uint(all, "rate", s->rate) < 0)
                 return error_oom(err);
-        return job_agent_held(j, &s->hold, AGENT_LIBVIRT, op, all, ret, err);
+        return job_agent_held(j, &s->hold, AGENT_LIBVIRT, op, NULL, all, ret, err);
 }
 
 /* --- the beginning */

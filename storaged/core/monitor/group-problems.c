@@ -5,13 +5,13 @@
 #include <errno.h>
 
 #include "core/config/traits.h"
-#include "core/volume/records.h"
 #include "core/job/duty.h"
 #include "core/monitor/lun-watch.h"
 #include "core/monitor/state.h"
 #include "core/monitor/storage-watch.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
+#include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "wire/json-rows.h"
 
@@ -33,7 +33,7 @@ static int add_open_twice(Job *j, const char *storage, const char *lv, const cha
         if (str_printf(&volid, "%s:%s", storage, lv) < 0)
                 return -ENOMEM;
         if (job_read_records(j, volid, &records, &err) >= 0 &&
-            (records->is_shared_disk || ticket_is_for(&records->ticket, &records->lease)))
+            (records->is_shared_disk || volume_is_migrating(records)))
                 return 0;
         row = json_push_object(rows);
         return json_add_string(row, "volume", volid) ?: json_add_string(row, "node", other);

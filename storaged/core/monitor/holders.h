@@ -3,7 +3,7 @@
 /* The volumes that no guest can get, because the node that holds them is offline or has left the cluster. */
 #include "base/vec.h"
 #include "core/job/job.h"
-#include "core/volume/lease.h"
+#include "core/volume/ticket.h"
 
 typedef struct Monitor Monitor;
 

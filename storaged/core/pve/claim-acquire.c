@@ -5,17 +5,24 @@
  */
 #include "core/pve/claim-parts.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "base/log.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/ha/store/survivor.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
 #include "core/volume/migrate.h"
 #include "wire/json-rows.h"
 
 #define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
 #define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
-#define CLEARINGS_MAX 8 /* another node may take the volume again and again */
+#define RETRY_USEC (30 * USEC_PER_SEC) /* of a takeover whose holder does not count as gone yet */
+#define CLEARINGS_MAX 8                /* another node may take the volume again and again */
 
 /* Results of a round. */
 enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
@@ -48,7 +55,7 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
         int r;
 
         v->lock = cluster_lock_release(v->lock);
-        r = claim_ask(j, c, v->records->lease.node, "release", NULL, err);
+        r = claim_ask(j, c, volume_get_holder(v->records), "release", NULL, err);
         if (r != -EHOSTDOWN)
                 return r < 0 ? r : ROUND_CLEARED;
         if (inventory_find_configured(&v->configs, c->volid, c->core->node) && elapsed_usec(c) < BOOT_WAIT_USEC)
@@ -56,39 +63,57 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
         return err->code = -EBUSY;
 }
 
+/* Whether another attempt could end differently. It only reads, so waiting starts leave the cluster directory alone. */
+static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *fences = NULL;
+
+        if (is_online(c->core, holder) || job_check_gone_from(j, holder, c->volid, &ignored) >= 0 ||
+            job_claim_judge_ha(j, holder) == HA_FENCED)
+                return true;
+        return job_record_read(j, RECORD_FENCED, NULL, &fences, &ignored) < 0 ||
+               fenced_has(json_get(fences, "nodes"), holder);
+}
+
 /* Unless HA has fenced the holders, the takeover has its own rules, and refuses until they count as gone. */
 static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
-        const char *const holders[] = { v->records->lease.node, v->records->lease.partner };
+        const char *holders[2];
+        size_t n = volume_list_other_holders(v->records, c->core->node, holders);
         AUTO_JSON *args = json_object_new_object();
         json_object *reset = json_ensure(args, "reset_nodes", json_object_new_object);
         int r = reset ? json_add_bool01(args, "force", true) : -ENOMEM;
+        uint64_t end_usec = MIN(now_usec() + RETRY_USEC, c->begin_usec + CLAIM_WAIT_USEC);
 
-        for (size_t i = 0; r >= 0 && i < 2; i++)
+        assert(n > 0);
+        for (size_t i = 0; r >= 0 && i < n; i++)
                 if (job_claim_judge_ha(j, holders[i]) == HA_FENCED)
                         r = json_add_bool01(reset, holders[i], true);
         if (r < 0)
-                return error_set(err, r, "out of memory");
+                return error_oom(err);
         r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
         if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
                 return r < 0 ? r : ROUND_CLEARED;
         v->lock = cluster_lock_release(v->lock);
-        return wait_round(j, err);
+        do
+                r = wait_round(j, err);
+        while (r >= 0 && now_usec() < end_usec && !is_worth_retrying(j, c, holders[0]));
+        return r;
 }
 
 static enum claim_step look(const Claim *c, const ClaimView *v)
 {
-        const Lease *l = &v->records->lease;
-        const Ticket *t = &v->records->ticket;
+        const VolumeRecords *r = v->records;
 
         return claim_next(&(ClaimFacts) {
-                .lease = l,
-                .ticket = t,
+                .records = r,
                 .here = c->core->node,
                 .target = c->options.kind == CLAIM_HANDOFF ? c->peer : NULL,
-                .guest = ticket_is_for(t, l) ? claim_locate(&v->configs, t) : TICKET_GUEST_STAYED,
+                .guest = volume_is_migrating(r) ? claim_locate(&v->configs, &r->ticket) : TICKET_GUEST_STAYED,
                 .is_configured_here = inventory_find_configured(&v->configs, c->volid, c->core->node),
-                .is_other_online = is_online(c->core, l->node) || is_online(c->core, l->partner),
+                .is_other_online = is_online(c->core, volume_get_holder(r) ?: "") ||
+                                   is_online(c->core, volume_get_target(r) ?: ""),
         });
 }
 
@@ -159,8 +184,7 @@ static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *
         AUTO(freep) VolumeRecords *records = NULL;
         int r = job_read_records(j, c->volid, &records, err);
 
-        if (r < 0 || !records->is_moving || !str_eq(records->lease.node, c->core->node) ||
-            lease_is_shared(&records->lease))
+        if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE)
                 return r < 0 ? r : 0;
         r = job_inventory_here(j, &q, &guests, err);
         return r < 0 ? r : inventory_find_user(&guests, c->volid, c->core->node) != NULL;
@@ -175,7 +199,7 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
         if (r < 0)
                 return r;
         r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
-        if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || lease_is_held(&records->lease))
+        if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || !volume_is_free(records))
                 return r;
         /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
@@ -226,7 +250,7 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
 
         (void) ret;
         /* A guest that was started before its storage became managed has no lease yet. */
-        if (r >= 0 && (!str_eq(records->lease.node, c->core->node) || records->ticket.state != TICKET_NONE))
+        if (r >= 0 && (volume_get_place(records, c->core->node) != HELD_HERE || records->ticket.state != TICKET_NONE))
                 r = acquire(j, c, err);
         if (r < 0)
                 return r;
@@ -248,8 +272,8 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
                 return r < 0 ? r : 0;
         }
         r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || !lease_is_held(&records->lease) ||
-            (str_eq(records->lease.node, c->core->node) && records->ticket.state == TICKET_NONE))
+        if (r < 0 || volume_is_free(records) ||
+            (volume_get_place(records, c->core->node) == HELD_HERE && records->ticket.state == TICKET_NONE))
                 return r;
         r = clear(j, c, err);
         if (r < 0)

@@ -52,7 +52,7 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
 /* claim-release.c */
-bool claim_is_activator_running(const Lease *l, const char *here);
+
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err);
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err);

@@ -28,7 +28,7 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
         if (r < 0)
                 return r;
         t = &v.records->ticket;
-        if (!ticket_is_for(t, &v.records->lease) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
+        if (!volume_is_migrating(v.records) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, c->call.args, err);
                 return r == -EBUSY && v.records->is_shared_disk ? 0 : r; /* another guest here still uses it */
         }
@@ -58,16 +58,6 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
         }
 }
 
-bool claim_is_activator_running(const Lease *l, const char *here)
-{
-        AUTO_JSON *process = json_object_new_object();
-
-        if (l->pid == 0 || !str_eq(l->node, here))
-                return false;
-        return json_add_uint(process, "pid", l->pid) < 0 || json_add_string(process, "started", l->started) < 0 ||
-               !guest_process_has_ended(process, 0);
-}
-
 /* 1 if the holder has rebooted since it activated the volume, and has now given it up. */
 int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
 {
@@ -80,9 +70,9 @@ int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
 
         if (r < 0)
                 return r;
-        call.node = v->lease.node;
-        if (str_eq(call.node, c->core->node) ||
-            !lease_has_lapsed(&v->lease, json_get_string(json_get(c->core->node_records, call.node), "boot")))
+        call.node = volume_get_holder(v);
+        if (volume_get_place(v, c->core->node) != HELD_ELSEWHERE ||
+            !volume_may_have_lapsed(v, json_get_string(json_get(c->core->node_records, call.node), "boot")))
                 return 0;
         if (job_node_call(j, &call, NULL, &why) >= 0)
                 return 1;
@@ -121,14 +111,14 @@ static int check_not_saved(const Claim *c, struct storaged_error *err)
         return r;
 }
 
-static int check_lapsed(const Claim *c, const Lease *l, struct storaged_error *err)
+static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
         char boot[BOOT_ID_SIZE] = "";
 
         (void) boot_id_read(boot);
-        if (str_eq(l->node, c->core->node) && lease_has_lapsed(l, boot))
+        if (volume_is_held_by(v, c->core->node) && volume_may_have_lapsed(v, boot))
                 return check_not_saved(c, err);
-        return lease_is_held(l) ? lease_refuse(l, err) : 0;
+        return volume_is_free(v) ? 0 : volume_refuse(v, err);
 }
 
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -144,11 +134,11 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
 
         (void) ret;
         if (r >= 0 && c->options.if_lapsed)
-                r = check_lapsed(c, &v.records->lease, err);
+                r = check_lapsed(c, v.records, err);
         if (r < 0)
                 return r;
-        /* The process first: by the time it ends, its guest is running. */
-        facts.pid = claim_is_activator_running(&v.records->lease, here) ? v.records->lease.pid : 0;
+        /* Check the activating process before the guests, or a starting guest is missed. */
+        facts.pid = volume_find_activator(v.records, here);
         /* Never libvirt: its hook may be waiting for the lock that is held here. */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
         if (r < 0)
@@ -158,8 +148,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)
                 configured = NULL; /* as after a stop; but Proxmox VE starts a guest only where its configuration is */
         facts.user = user ? user->id : NULL;
-        facts.configured = configured && lease_holds(&v.records->lease, here) ? configured->id : NULL;
-        facts.is_migrating = ticket_is_for(&v.records->ticket, &v.records->lease);
+        facts.configured = configured && volume_is_held_by(v.records, here) ? configured->id : NULL;
+        facts.is_migrating = volume_is_migrating(v.records);
         facts.is_moving = v.records->is_moving;
         r = claim_check_release(&facts, c->volid, here, err);
         if (r >= 0)
@@ -168,7 +158,7 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
                 r = volume_access_check_holds(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err);
         if (r >= 0)
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
-        if (r >= 0 && lease_holds(&v.records->lease, here))
+        if (r >= 0 && volume_is_held_by(v.records, here))
                 log_info("volume '%s': released for another node, because nothing here uses it", c->volid);
         return r;
 }

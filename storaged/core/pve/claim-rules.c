@@ -1,44 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * Proxmox VE moves a guest's configuration when a migration has succeeded, or when HA recovers the guest. So the place
- * of the configuration says which node should have a volume. It never shows that another node has stopped writing: only
- * that node can say so, or its fencing.
- */
 #include "core/pve/claim-rules.h"
 
 #include <errno.h>
 
 #define HA_STATUS_AGE_S 60 /* an agent writes its status every 10 s, and Corosync needs some time to miss a node */
 #define HA_LOCK_LIFE_S 100 /* 120 s from its last renewal, which comes up to a round before the status */
-
-enum claim_step claim_next(const ClaimFacts *f)
-{
-        const Lease *l = f->lease;
-        const Ticket *t = f->ticket;
-
-        if (!lease_is_held(l) || l->is_split)
-                return CLAIM_PROCEED;
-        if ((lease_is_shared(l) || !lease_holds(l, f->here)) && !f->is_other_online)
-                return f->is_configured_here ? CLAIM_TAKE_OVER : CLAIM_PROCEED;
-        if (!ticket_is_for(t, l))
-                return lease_holds(l, f->here) ? CLAIM_PROCEED : CLAIM_ASK;
-        if (t->state != TICKET_PREPARED)
-                return CLAIM_AWAIT;
-        if (!f->is_configured_here)
-                return CLAIM_PROCEED;
-        /* A guest has one migration at a time: if one begins, its lock is not that of an earlier ticket. */
-        if (f->target)
-                return str_eq(t->source, f->here) && str_eq(t->target, f->target) ? CLAIM_PROCEED : CLAIM_DECIDE;
-        return f->guest == TICKET_GUEST_MIGRATING ? CLAIM_PROCEED : CLAIM_DECIDE;
-}
-
-enum ticket_state claim_decide(const Ticket *t, const Lease *l, bool is_on_source, bool is_on_target, const char *here)
-{
-        if (!lease_is_shared(l) || !is_on_target)
-                return TICKET_ABORTING;
-        /* If guests on both nodes name it, the node that is done with it leaves. */
-        return is_on_source && !str_eq(here, t->source) ? TICKET_ABORTING : TICKET_COMMITTING;
-}
 
 #define HELD "volume '%s' is active on node '%s', "
 

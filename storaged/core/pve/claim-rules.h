@@ -1,32 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The decisions of a claim. Pure. */
-#include "core/volume/ticket.h"
+/* The decisions of a claim, apart from those in obstacles.h. Pure. */
+#include "core/volume/obstacles.h"
 #include "wire/json.h"
-
-/* --- getting a volume */
-
-typedef struct ClaimFacts {
-        const Lease *lease;
-        const Ticket *ticket;
-        const char *here;
-        const char *target;      /* this node is the source of a migration that begins; or NULL */
-        enum ticket_guest guest; /* if there is a ticket */
-        bool is_configured_here; /* a guest's configuration on this node names the volume */
-        bool is_other_online;    /* a holder other than this node is an online member */
-} ClaimFacts;
-
-enum claim_step {
-        CLAIM_PROCEED,   /* nothing is in the way, or it must not be cleared: the call itself then refuses */
-        CLAIM_DECIDE,    /* a ticket was left behind */
-        CLAIM_AWAIT,     /* its two nodes are settling a ticket */
-        CLAIM_ASK,       /* the holder decides whether it releases the volume */
-        CLAIM_TAKE_OVER, /* the guest was moved here from a node that is offline */
-};
-
-enum claim_step claim_next(const ClaimFacts *f);
-/* How a migration has ended: TICKET_COMMITTING or TICKET_ABORTING. */
-enum ticket_state claim_decide(const Ticket *t, const Lease *l, bool is_on_source, bool is_on_target, const char *here);
 
 /* --- giving it up */
 

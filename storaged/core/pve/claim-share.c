@@ -23,8 +23,8 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
                                : job_read_records(j, c->volid, &records, err);
 
         (void) ret;
-        if (r >= 0 && lease_is_held(&records->lease) && !lease_holds(&records->lease, c->core->node))
-                return claim_ask(j, c, records->lease.node, "share", NULL, err);
+        if (r >= 0 && volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
+                return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
         if (r >= 0)
                 r = claim_run(j, c, NULL, VOLUME_STAT, NULL, err);
         return r < 0 ? r : claim_run_step(j, c, NULL, "share", err);

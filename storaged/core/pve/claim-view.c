@@ -108,12 +108,12 @@ int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct sto
 int claim_decide_ticket(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
         const Ticket *t = &v->records->ticket;
-        const Lease *l = &v->records->lease;
-        bool is_commit = claim_decide(t, l, inventory_find_configured(&v->configs, c->volid, t->source),
+
+        bool is_commit = claim_decide(v->records, inventory_find_configured(&v->configs, c->volid, t->source),
                                       inventory_find_configured(&v->configs, c->volid, t->target),
                                       c->core->node) == TICKET_COMMITTING;
         const char *leaver = is_commit ? t->source : t->target;
-        int r = lease_holds(l, leaver) ? claim_check_unused(j, c, leaver, err) : 0;
+        int r = volume_is_held_by(v->records, leaver) ? claim_check_unused(j, c, leaver, err) : 0;
 
         if (r < 0)
                 return r;

@@ -78,7 +78,7 @@ static int check_lease(Loan *l)
         if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
-            (!l->is_borrower && claim_is_activator_running(&l->records->lease, here)))
+            (!l->is_borrower && volume_find_activator(l->records, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
         return 0;
 }
@@ -208,7 +208,7 @@ static int lend(Loan *l, json_object **ret)
         int r = act(l, "thin-lend", NULL, ret);
 
         l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
-        return r < 0 || l->is_short == was_short || l->records->lease.pid == 0 ? r : save(l, NULL);
+        return r < 0 || l->is_short == was_short || !volume_has_activator(l->records) ? r : save(l, NULL);
 }
 
 /* If it fails, the borrower keeps what it has. */
@@ -220,7 +220,7 @@ static void lend_more(Loan *l)
         l->is_borrower = l->is_short = true;
         /* The borrower may have returned it while we waited for the lock. */
         if (lock(l) < 0 || record_exists(&c->paths, RECORD_LOAN, l->volid) <= 0 ||
-            !claim_is_activator_running(&l->records->lease, c->node) || lend(l, &answer) < 0)
+            !volume_find_activator(l->records, c->node) || lend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
 
@@ -314,9 +314,10 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
         Core *c = job_get_core(j);
         int r = open_request(&l, j, volid, err);
 
-        if (r >= 0 && !lease_is_held(&l.records->lease))
+        if (r >= 0 && volume_is_free(l.records))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
-        if (r >= 0 && l.records->lease.pid > 0) /* else we can't know when the borrower is done, until it says so */
+        if (r >= 0 &&
+            volume_has_activator(l.records)) /* else we can't know when the borrower is done, until it says so */
                 r = save(&l, NULL);
         r = r ?: lend(&l, &answer);
         duty_reset_pause(c, &loan_duty);

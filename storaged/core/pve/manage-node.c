@@ -13,8 +13,8 @@
 #include "core/guest/inventory.h"
 #include "core/pve/claim.h"
 #include "core/pve/manage.h"
+#include "core/volume/held.h"
 #include "core/volume/lock.h"
-#include "core/volume/lease.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
@@ -23,6 +23,7 @@
 typedef struct Settle {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_shared, is_check;
+        const char *node;
         Inventory guests;
         StrList leased; /* volume ids */
         json_object *result;
@@ -217,23 +218,24 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
 
 /* --- unmanage */
 
-/* From the records, so that it works while the storage is down. */
+static int note_lease(void *settle, const char *node, const char *volid)
+{
+        Settle *s = settle;
+
+        return str_eq(node, s->node) && name_of(s, volid) && !strlist_has(&s->leased, volid)
+                       ? strlist_adds(&s->leased, volid)
+                       : 0;
+}
+
+/* From the records, so that it works while the storage is down. A damaged lease has to be removed by hand anyway. */
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList leases = { 0 };
         Settle *s = data;
-        int r = lease_list(&c->paths, s->storage, !s->is_shared, &leases, NULL);
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < leases.n; i++) {
-                json_object *record = leases.items[i].data;
-                const char *volid = json_get_string(record, "volume");
-
-                if (record && name_of(s, volid) && !strlist_has(&s->leased, volid) &&
-                    (str_eq(json_get_string(record, "node"), c->node) ||
-                     str_eq(json_get_string(record, "partner"), c->node)))
-                        r = strlist_adds(&s->leased, volid);
-        }
-        return r < 0 ? error_set(err, r, "storage '%s': can't read its leases: %s", s->storage, fs_strerror(r)) : 0;
+        s->node = c->node;
+        r = held_each_on(&c->paths, s->storage, !s->is_shared, note_lease, s, err);
+        return r == -EBADMSG ? 0 : r;
 }
 
 /* A guest of another owner keeps its lease: that owner still asks storaged. */

@@ -6,6 +6,7 @@
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
 #include "core/separate/parts.h"
+#include "core/volume/held.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"
 #include "wire/volname.h"
@@ -204,12 +205,12 @@ static void check_references(Survey *v)
                                             v->core->node);
 }
 
-static int check_lease(Survey *v, json_object *lease)
+static int check_lease(void *survey, const char *node, const char *volid)
 {
-        const char *volid = json_get_string(lease, "volume") ?: "";
+        Survey *v = survey;
         const SeparateVolume *row = find_volume(&v->plan.volumes, volid);
 
-        if (str_eq(json_get_string(lease, "node"), v->core->node) && !(row && row->action == ACTION_MOVE))
+        if (str_eq(node, v->core->node) && !(row && row->action == ACTION_MOVE))
                 finding_add(&v->plan, FINDING_VOLUME_HELD,
                             "volume '%s' is active on node '%s', but is not a disk of its guests", volid,
                             v->core->node);
@@ -217,16 +218,9 @@ static int check_lease(Survey *v, json_object *lease)
 }
 
 /* The records are read directly, because this must also work after the node has left the storage. */
-static int check_leases(Core *c, void *data, struct storaged_error *err)
+static int check_leases(Core *c, void *survey, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList leases = { 0 };
-        Survey *v = data;
-        int r = lease_list(&c->paths, v->storage, false, &leases, NULL);
-
-        for (size_t i = 0; r >= 0 && i < leases.n; i++)
-                if (!strstr(leases.items[i].name, ".tmp."))
-                        r = leases.items[i].data ? check_lease(v, leases.items[i].data) : -EBADMSG;
-        return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", v->storage, fs_strerror(r)) : 0;
+        return held_each_on(&c->paths, ((Survey *) survey)->storage, false, check_lease, survey, err);
 }
 
 static int read_listed(json_object *row, SeparateVolume *ret, struct storaged_error *err)

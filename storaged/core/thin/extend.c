@@ -19,6 +19,7 @@
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
 #include "base/clock.h"
+#include "core/volume/state.h"
 #include "wire/json-rows.h"
 
 #define ACTION_GROW "thin-grow"
@@ -155,13 +156,13 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         if (r < 0)
                 return r;
         /* The target can't check our lock, and nothing else would protect the group's metadata. */
-        if (!call->has_locks && lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))
+        if (!call->has_locks && volume_get_place(v, here) == HELD_LEAVING)
                 return error_set(err, -EBUSY, "volume '%s' is being migrated, and its group has no lock manager",
                                  volid);
         e->lock = lock;
-        e->is_shared = lease_is_held(&v->lease) && (call->has_locks || v->ticket.state != TICKET_NONE);
-        if (lease_is_shared(&v->lease) && !str_eq(v->lease.partner, here))
-                r = extend_on(j, e, v->lease.partner, err);
+        e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
+        if (volume_get_place(v, here) == HELD_LEAVING)
+                r = extend_on(j, e, volume_get_target(v), err);
         if (r >= 0)
                 (void) fault_point("thin.target-extended");
         r = r ?: extend_on(j, e, here, err);

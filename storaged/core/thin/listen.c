@@ -52,7 +52,7 @@ static int listen_once(Job *j, ThinLane *lane, struct storaged_error *err)
                 if (lane->agent == AGENT_QEMU && sends_events(*g, AGENT_QEMU) &&
                     json_add_uint(sockets, (*g)->events, (*g)->process.pid) < 0)
                         return error_oom(err);
-        r = job_agent_held(j, &lane->hold, lane->agent, "listen", sockets, &answer, err);
+        r = job_agent_held(j, &lane->hold, lane->agent, "listen", NULL, sockets, &answer, err);
         VEC_EACH (g, &w->guests)
                 if (sends_events(*g, lane->agent))
                         (*g)->is_heard = r >= 0 && (lane->agent == AGENT_LIBVIRT ||

@@ -260,7 +260,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         g->has_grown = false;
         g->asked_usec = now_usec();
         g->due_usec = 0;
-        r = job_agent_held_on(j, lane, thin_guest_get_agent(g), "fill", &g->process, question, &answer, &err);
+        r = job_agent_held(j, lane, thin_guest_get_agent(g), "fill", &g->process, question, &answer, &err);
         if (thin_note_failure(&g->failure, r < 0 && r != -ESRCH ? &err : NULL))
                 log_warning("can't watch thin disks: %s", err.text);
         VEC_EACH (d, &c->thin->disks)

@@ -5,6 +5,7 @@
 
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
+#include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 #include "wire/wwid.h"
@@ -15,19 +16,24 @@ typedef struct Search {
         StrList *names; /* or NULL */
 } Search;
 
+static int call_for_holders(json_object *record, const char *name, held_fn fn, void *userdata)
+{
+        const char *node = json_get_string(record, "node"), *partner = json_get_string(record, "partner");
+        const char *volume = json_get_string(record, "volume") ?: name;
+        int r = node && *node ? fn(userdata, node, volume) : 0;
+
+        return r >= 0 && partner && *partner ? fn(userdata, partner, volume) ?: r : r;
+}
+
 /* A record that is damaged is reported when its volume is used. */
 static int read_lease(const Paths *p, const Search *s, const char *name)
 {
         AUTO_JSON *record = NULL;
         int r = record_load(p, RECORD_LEASE, name, &record, NULL);
-        const char *node = json_get_string(record, "node"), *partner = json_get_string(record, "partner"),
-                   *volume = json_get_string(record, "volume") ?: name;
 
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;
-        if (node && *node)
-                r = s->fn(s->userdata, node, volume);
-        return r >= 0 && partner && *partner ? s->fn(s->userdata, partner, volume) ?: r : r;
+        return call_for_holders(record, name, s->fn, s->userdata);
 }
 
 /* One at a time: monitoring does this regularly, and there may be thousands. */
@@ -54,6 +60,27 @@ static int search(Core *c, void *data, struct storaged_error *err)
 int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err)
 {
         return job_aside(j, search, &(Search) { fn, userdata, names }, err);
+}
+
+int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err)
+{
+        return search(c, &(Search) { fn, userdata }, err);
+}
+
+int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
+                 struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList leases = { 0 };
+        int r = lease_list(p, storage, is_local, &leases, NULL), damage = 0;
+
+        VEC_EACH (e, &leases) {
+                if (r < 0 || record_is_temporary(e))
+                        continue;
+                damage = e->data ? damage : -EBADMSG;
+                r = call_for_holders(e->data, e->name, fn, userdata);
+        }
+        r = r < 0 ? r : damage;
+        return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", storage, fs_strerror(r)) : 0;
 }
 
 int held_add_once(StrList *volumes, const char *volume)
@@ -166,4 +193,99 @@ int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error 
         if (!twins_id_was_elsewhere(c, s) || str_eq(twins_find_successor(c, s->id), s->id))
                 return 0;
         return job_aside(j, check_no_leases, s->id, err);
+}
+
+/* --- for a storage's list of volumes */
+
+#define BATCH 32 /* of leases: activations wait for the same thread */
+
+typedef struct Listing {
+        char storage[STORAGE_ID_MAX];
+        bool is_local;
+        json_object *rows;
+        json_object *leases; /* the names of their files, as keys */
+        size_t n_done;
+} Listing;
+
+static const char *volname_of(json_object *row)
+{
+        const char *volid = json_get_string(row, "volid"), *colon = volid ? strchr(volid, ':') : NULL;
+
+        return colon ? colon + 1 : "";
+}
+
+static int list_leases(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        const Listing *l = data;
+        int r = lease_path(&c->paths, l->storage, "", l->is_local, &dir);
+
+        if (r >= 0)
+                r = fs_list_dir(dir, &names);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = json_add_bool01(l->leases, names.items[i], true);
+        return r < 0 && r != -ENOENT
+                       ? error_set(err, r, "storage '%s': can't list its leases: %s", l->storage, fs_strerror(r))
+                       : 0;
+}
+
+static bool has_lease(const Listing *l, json_object *row)
+{
+        AUTO(freep) char *name = NULL, *canonical = NULL;
+
+        return record_name(volname_of(row), &name) < 0 || json_get(l->leases, name) ||
+               record_name(volname_canonical(volname_of(row)), &canonical) < 0 || json_get(l->leases, canonical);
+}
+
+static int add_holders(const Core *c, const Listing *l, json_object *row, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Lease lease = LEASE_INIT;
+        json_object *holders;
+        int r;
+
+        if (lease_path(&c->paths, l->storage, volname_of(row), l->is_local, &path) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = lease_load_listed(path, json_get_string(row, "volid"), &lease, err);
+        if (r < 0 || !lease_is_held(&lease))
+                return r == -EBADMSG ? 0 : r; /* one damaged lease must not hide all volumes */
+        holders = json_ensure(row, "holders", json_object_new_array);
+        if (!holders || lease_add_holders(holders, &lease) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int read_leases(Core *c, void *data, struct storaged_error *err)
+{
+        Listing *l = data;
+        int r = 0;
+
+        for (size_t n = 0; r >= 0 && n < BATCH && l->n_done < json_count_rows(l->rows); l->n_done++) {
+                json_object *row = json_get_row(l->rows, l->n_done);
+
+                if (!has_lease(l, row))
+                        continue;
+                r = add_holders(c, l, row, err);
+                n++;
+        }
+        return r;
+}
+
+int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *names = json_object_new_object();
+        Listing l = { .is_local = !s->is_shared, .rows = rows, .leases = names };
+        int r;
+
+        (void) snprintf(l.storage, sizeof(l.storage), "%s", s->id);
+        r = job_aside(j, list_leases, &l, err);
+        JSON_EACH (row, rows)
+                if (r >= 0 && has_lease(&l, row) &&
+                    json_add_bool01(leased, json_get_string(row, "volid") ?: "", true) < 0)
+                        r = error_oom(err);
+        while (r >= 0 && with_holders && l.n_done < json_count_rows(rows))
+                r = job_aside(j, read_leases, &l, err);
+        return r;
 }

@@ -12,6 +12,17 @@ int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storage
 typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
 /* `names`, unless NULL or empty, selects the leases. Afterwards it has those for which `fn` has returned 1. */
 int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err);
+/* For all leases; it blocks. */
+int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err);
+/* The same for one storage. -EBADMSG at the end if a lease is damaged. */
+int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
+                 struct storaged_error *err);
+/*
+ * For rows of VOLUME_LIST. `leased` gets the id of each volume that has a lease as a key. With `with_holders`, its row
+ * also gets "holders".
+ */
+int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
+                      struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
 /* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */

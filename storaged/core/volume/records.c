@@ -236,6 +236,13 @@ int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storag
         return job_read(j, volid, load_leases, ret, err);
 }
 
+bool volume_record_is_valid(enum record_kind kind, json_object *record)
+{
+        if (kind == RECORD_LEASE || kind == RECORD_LOCAL_LEASE)
+                return lease_is_valid(record);
+        return kind != RECORD_TICKET || ticket_is_valid(record);
+}
+
 int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
         return job_read(j, volid, load_marks, ret, err);

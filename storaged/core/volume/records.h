@@ -50,3 +50,6 @@ enum records_part {
 /* Writes one part as it is in `v`, unless the volume's lock was lost. */
 int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,
                       struct storaged_error *err);
+
+/* For a record of any kind: false if it is a lease or a ticket whose content makes no sense. */
+bool volume_record_is_valid(enum record_kind kind, json_object *record);

@@ -16,20 +16,19 @@
 #define VOLUME "st:vm-100-disk-0"
 #define NOW UINT64_C(1700000000)
 
-static Lease lease;
-static Ticket ticket;
+static VolumeRecords records;
 
 /* The holder is s; a ticket is for t. */
 static void hold(enum ticket_state state, bool has_joined)
 {
-        lease = LEASE_INIT;
-        ticket = TICKET_INIT;
-        lease_take(&lease, VOLUME, "s", 1);
+        records.lease = LEASE_INIT;
+        records.ticket = TICKET_INIT;
+        lease_take(&records.lease, VOLUME, "s", 1);
         if (state != TICKET_NONE)
-                assert_int_equal(ticket_prepare(&ticket, &lease, "s", "t", NOW, 60, NULL), 0);
-        ticket.state = state;
+                assert_int_equal(ticket_prepare(&records.ticket, &records.lease, "s", "t", NOW, 60, NULL), 0);
+        records.ticket.state = state;
         if (has_joined)
-                assert_int_equal(lease_join(&lease, "t"), 0);
+                assert_int_equal(lease_join(&records.lease, "t"), 0);
 }
 
 static void what_is_cleared(void **state)
@@ -61,8 +60,7 @@ static void what_is_cleared(void **state)
 
         (void) state;
         for (size_t i = 0; i < LENGTH(rows); i++) {
-                ClaimFacts f = { .lease = &lease,
-                                 .ticket = &ticket,
+                ClaimFacts f = { .records = &records,
                                  .here = rows[i].here,
                                  .target = rows[i].target,
                                  .guest = rows[i].flags & MIGRATING ? TICKET_GUEST_MIGRATING : TICKET_GUEST_STAYED,
@@ -72,7 +70,7 @@ static void what_is_cleared(void **state)
                 hold(rows[i].state, rows[i].flags & JOINED);
                 if (claim_next(&f) != rows[i].step)
                         fail_msg("row %zu: step %d", i, claim_next(&f));
-                lease.is_split = true;
+                records.lease.is_split = true;
                 assert_int_equal(claim_next(&f), CLAIM_PROCEED);
         }
 }
@@ -82,14 +80,14 @@ static void the_configuration_decides_a_migration(void **state)
         (void) state;
         hold(TICKET_PREPARED, true);
         for (const char *const *here = (const char *const[]) { "s", "t", NULL }; *here; here++) {
-                assert_int_equal(claim_decide(&ticket, &lease, false, true, *here), TICKET_COMMITTING);
-                assert_int_equal(claim_decide(&ticket, &lease, true, false, *here), TICKET_ABORTING);
-                assert_int_equal(claim_decide(&ticket, &lease, false, false, *here), TICKET_ABORTING);
+                assert_int_equal(claim_decide(&records, false, true, *here), TICKET_COMMITTING);
+                assert_int_equal(claim_decide(&records, true, false, *here), TICKET_ABORTING);
+                assert_int_equal(claim_decide(&records, false, false, *here), TICKET_ABORTING);
         }
-        assert_int_equal(claim_decide(&ticket, &lease, true, true, "s"), TICKET_COMMITTING);
-        assert_int_equal(claim_decide(&ticket, &lease, true, true, "t"), TICKET_ABORTING);
+        assert_int_equal(claim_decide(&records, true, true, "s"), TICKET_COMMITTING);
+        assert_int_equal(claim_decide(&records, true, true, "t"), TICKET_ABORTING);
         hold(TICKET_PREPARED, false);
-        assert_int_equal(claim_decide(&ticket, &lease, false, true, "s"), TICKET_ABORTING);
+        assert_int_equal(claim_decide(&records, false, true, "s"), TICKET_ABORTING);
 }
 
 static void each_reason_keeps_a_lease(void **state)

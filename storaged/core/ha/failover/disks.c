@@ -4,9 +4,9 @@
 
 #include "core/config/config.h"
 #include "core/fencing/roster.h"
-#include "core/volume/records.h"
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
@@ -39,17 +39,16 @@ typedef struct Taking {
 
 static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *active, struct storaged_error *err)
 {
-        const char *holders[] = { v->lease.node, v->lease.partner }, *volname;
+        const char *holders[2], *volname;
+        size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
         AUTO_JSON *args = json_object_new_object();
         char storage[STORAGE_ID_MAX];
         int r = volid_split(v->volid, storage, &volname, err);
 
-        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(holders); i++) {
+        for (size_t i = 0; r >= 0 && i < n; i++) {
                 int node = ha_policy_find_node(&s->policy, holders[i]);
                 enum ha_holder verdict;
 
-                if (!holders[i][0] || node == s->self)
-                        continue;
                 /* A node that was removed can't be asked. The takeover knows whether it is gone. */
                 verdict = node == HA_NONE ? HA_HOLDER_FENCED
                                           : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
@@ -74,9 +73,9 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
         return r >= 0 && strlist_adds(active, v->volid) < 0 ? error_oom(err) : r;
 }
 
-static bool is_elsewhere(const Lease *l, const char *node)
+static bool is_elsewhere(const VolumeRecords *v, const char *node)
 {
-        return lease_is_shared(l) || (lease_is_held(l) && !lease_holds(l, node));
+        return !volume_is_free(v) && volume_get_place(v, node) != HELD_HERE;
 }
 
 static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
@@ -86,7 +85,7 @@ static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
         const Taking *t = data;
         int none, r = job_read_records(j, t->volumes->items[i], &v, err);
 
-        if (r < 0 || !is_elsewhere(&v->lease, job_get_core(j)->node))
+        if (r < 0 || !is_elsewhere(v, job_get_core(j)->node))
                 return r;
         /* The nodes' records are read anew each time, since a takeover may take long. */
         return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, t->active, err);
@@ -112,10 +111,10 @@ static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
         const char *here = job_get_core(j)->node, *other;
         int none, node, r = job_read_records(j, volid, &v, err);
 
-        if (r < 0 || !lease_holds(&v->lease, here))
+        if (r < 0 || !volume_is_held_by(v, here))
                 return r;
-        other = str_eq(v->lease.node, here) ? v->lease.partner : v->lease.node;
-        if (ticket_next(&v->ticket, &v->lease, other, NULL, 0) != TICKET_LEAVE)
+        other = volume_get_leaver(v, TICKET_NONE);
+        if (!other || str_eq(other, here))
                 return 0;
         r = job_ha_store_load_one(j, "", &s, &none, err);
         node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, other);
@@ -209,7 +208,7 @@ int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *
                 AUTO(freep) VolumeRecords *v = NULL;
 
                 r = job_read_records(j, volumes->items[i], &v, err);
-                if (r >= 0 && lease_holds(&v->lease, job_get_core(j)->node))
+                if (r >= 0 && volume_is_held_by(v, job_get_core(j)->node))
                         r = call(j, VOLUME_DEACTIVATE, volumes->items[i], NULL, err);
         }
         return r;
@@ -225,8 +224,8 @@ int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret
 
                 if (r < 0)
                         return r;
-                if (lease_is_held(&v->lease))
-                        place = is_elsewhere(&v->lease, job_get_core(j)->node) ? HA_DISKS_ELSEWHERE : HA_DISKS_HERE;
+                if (!volume_is_free(v))
+                        place = is_elsewhere(v, job_get_core(j)->node) ? HA_DISKS_ELSEWHERE : HA_DISKS_HERE;
         }
         *ret = place;
         return 0;

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/volume/state.h"
+
+#include "host/guest-process.h"
+#include "wire/json.h"
+
+enum volume_place volume_get_place(const VolumeRecords *v, const char *node)
+{
+        if (!lease_holds(&v->lease, node))
+                return lease_is_held(&v->lease) ? HELD_ELSEWHERE : HELD_NOWHERE;
+        if (!lease_is_shared(&v->lease))
+                return HELD_HERE;
+        return str_eq(v->lease.node, node) ? HELD_LEAVING : HELD_ARRIVING;
+}
+
+bool volume_is_free(const VolumeRecords *v)
+{
+        return !lease_is_held(&v->lease);
+}
+
+bool volume_is_held_by(const VolumeRecords *v, const char *node)
+{
+        return lease_holds(&v->lease, node);
+}
+
+const char *volume_get_holder(const VolumeRecords *v)
+{
+        return lease_is_held(&v->lease) ? v->lease.node : NULL;
+}
+
+const char *volume_get_target(const VolumeRecords *v)
+{
+        return lease_is_shared(&v->lease) ? v->lease.partner : NULL;
+}
+
+size_t volume_list_other_holders(const VolumeRecords *v, const char *node, const char *ret[static 2])
+{
+        size_t n = 0;
+
+        if (lease_is_held(&v->lease) && !str_eq(v->lease.node, node))
+                ret[n++] = v->lease.node;
+        if (lease_is_shared(&v->lease) && !str_eq(v->lease.partner, node))
+                ret[n++] = v->lease.partner;
+        return n;
+}
+
+int volume_refuse(const VolumeRecords *v, struct storaged_error *err)
+{
+        return lease_refuse(&v->lease, err);
+}
+
+bool volume_is_migrating(const VolumeRecords *v)
+{
+        return ticket_is_for(&v->ticket, &v->lease);
+}
+
+const char *volume_get_leaver(const VolumeRecords *v, enum ticket_state decision)
+{
+        if (!volume_is_migrating(v) || !lease_is_shared(&v->lease))
+                return NULL;
+        if (v->ticket.state != TICKET_PREPARED)
+                decision = v->ticket.state;
+        return decision == TICKET_COMMITTING ? v->ticket.source : decision == TICKET_ABORTING ? v->ticket.target : NULL;
+}
+
+int volume_check_migration(const VolumeRecords *v, const char *node, const char *target, struct storaged_error *err)
+{
+        Ticket copy = v->ticket;
+
+        return ticket_prepare(&copy, &v->lease, node, target, 0, 0, err);
+}
+
+bool volume_may_have_lapsed(const VolumeRecords *v, const char *boot)
+{
+        return lease_has_lapsed(&v->lease, boot);
+}
+
+Tenure volume_get_tenure(const VolumeRecords *v, const char *node)
+{
+        return volume_get_place(v, node) == HELD_HERE ? (Tenure) { v->lease.since, v->lease.generation }
+                                                      : (Tenure) { 0 };
+}
+
+bool volume_has_activator(const VolumeRecords *v)
+{
+        return v->lease.pid > 0;
+}
+
+uint32_t volume_find_activator(const VolumeRecords *v, const char *here)
+{
+        AUTO_JSON *process = json_object_new_object();
+        const Lease *l = &v->lease;
+
+        if (l->pid == 0 || !str_eq(l->node, here))
+                return 0;
+        if (json_add_uint(process, "pid", l->pid) < 0 || json_add_string(process, "started", l->started) < 0)
+                return l->pid;
+        return guest_process_has_ended(process, 0) ? 0 : l->pid;
+}
