@@ -49,6 +49,7 @@
 #include "core/guest/follow.h"
 #include "core/guest/pauses.h"
 #include "core/guest/resume.h"
+#include "core/hook/event.h"
 #include "core/job/aside.h"
 #include "core/ha/store/store.h"
 #include "core/job/duty.h"
@@ -119,6 +120,7 @@ static const Duty *const duties[] = {
         &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &snapshot_duty,         /* core/snapshot/settle.c */
+        &hook_events_duty,      /* core/hook/event.c */
         &migration_duty,        /* core/migration/migration.c */
         &autostart_duty,        /* core/migration/autostart.c */
         &recovery_duty,         /* core/volume/migrate.c */

@@ -11,6 +11,23 @@
 
 #define SOCKET_FD 3
 
+/* The arguments of a call that comes with a file are in that file. */
+static int read_args(int fd, json_object *call)
+{
+        AUTO(freep) char *text = NULL;
+        json_object *args = NULL;
+        off_t len = lseek(fd, 0, SEEK_END);
+
+        if (len < 0)
+                return -errno;
+        text = malloc((size_t) len + 1);
+        if (!text)
+                return -ENOMEM;
+        if (pread(fd, text, (size_t) len, 0) != len)
+                return -EIO;
+        return json_parse(text, (size_t) len, &args) ?: json_add(call, "args", args);
+}
+
 static int answer(const Frame *f, serve_fn fn)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -22,6 +39,8 @@ static int answer(const Frame *f, serve_fn fn)
 
         if (str_eq(op, "start"))
                 return frame_send(SOCKET_FD, FRAME_READY, f->call, "{}", 2, -1);
+        if (r >= 0 && f->fd >= 0)
+                r = read_args(f->fd, call);
         if (r >= 0)
                 r = fn(op, json_get(call, "args"), &result, &err);
         if (r >= 0) {

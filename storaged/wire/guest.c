@@ -5,6 +5,7 @@
  */
 #include "wire/guest.h"
 
+#include <assert.h>
 #include <storaged/types.h>
 
 #include "wire/config/guestconf.h"
@@ -282,6 +283,20 @@ char *volid_without_snapshot(const char *volid)
                 start = ++p;
         (void) str_printf(&volume, "%.*s%.*s.qcow2", (int) (name - volid), volid, (int) (end - start), start);
         return volume;
+}
+
+char *volid_of_snapshot(const char *volid, const char *snapshot)
+{
+        const char *name = volid_get_file_name(volid);
+        const int n_head = (int) (name - volid), n_stem = (int) (strlen(name) - strlen(".qcow2"));
+        char *file = NULL;
+
+        assert(str_ends_with(name, ".qcow2"));
+        if (strchr(volid, '/'))
+                (void) str_printf(&file, "%.*ssnap-%s-%s", n_head, volid, snapshot, name);
+        else
+                (void) str_printf(&file, "%.*ssnap_%.*s_%s.qcow2", n_head, volid, n_stem, name, snapshot);
+        return file;
 }
 
 bool need_may_be_overlay(const Need *n)

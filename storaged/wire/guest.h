@@ -161,6 +161,8 @@ bool file_has_same_stem(const char *a, const char *b);
 bool need_is_below_overlay(const Guest *g, const Need *n);
 /* The volume that a snapshot's file belongs to; any other id as it is. The caller frees it; NULL: out of memory. */
 char *volid_without_snapshot(const char *volid);
+/* The reverse, for a qcow2 volume. */
+char *volid_of_snapshot(const char *volid, const char *snapshot);
 /* The drive that it is, or is a layer of. Borrowed, or NULL. */
 const Need *guest_find_slot(const Guest *g, const Need *n);
 /*

@@ -21,6 +21,7 @@ mount --bind {root}/run/storaged /run/storaged
 mount --bind {root}/run/libvirt/storaged /run/libvirt/storaged
 mount --bind {root}/etc/libvirt /etc/libvirt
 mount --bind {top}/lib /var/lib
+mount --bind {root}/var/lib/storaged /var/lib/storaged
 mount --bind {top}/passwd /etc/passwd
 mount --bind {top}/group /etc/group
 mount -t tmpfs tmpfs /var/log
@@ -65,7 +66,8 @@ class Libvirtd:
         self.uri = f"qemu+unix:///system?socket={root}/run/libvirt/libvirt-sock"
         words = {"top": self.top, "root": root, "id": number, "name": f"n{number}", "cache": cache or capabilities()}
         self.argv = [*wrapper, "unshare", "-m", "--uts", "sh", "-c", ROOM.format(**words), "sh", "libvirtd", "-f", "/etc/libvirt/libvirtd.conf"]
-        for folder in ("etc/libvirt/hooks/qemu.d", "run/libvirt/storaged", "libvirt/lib", "libvirt/run/storaged", "libvirt/run/libvirt/storaged"):
+        for folder in ("etc/libvirt/hooks/qemu.d", "run/libvirt/storaged", "var/lib/storaged", "libvirt/lib/storaged", "libvirt/run/storaged",
+                       "libvirt/run/libvirt/storaged"):
             os.makedirs(os.path.join(root, folder), exist_ok=True)
         for name, text in (("libvirtd.conf", DAEMON), ("qemu.conf", QEMU)):
             with open(f"{root}/etc/libvirt/{name}", "w", encoding="utf-8") as f:

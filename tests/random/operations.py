@@ -123,7 +123,7 @@ def target_of(w, step):
 # --- guests
 
 @verb(stopped, unlocked, hold=ByManager, points=("lease.", "lock."), is_atomic=True, weight=2,
-      routes=("POST /activate", "POST /ha-gate", "PUT /{sid}"))
+      routes=("POST /activate", "POST /ha-gate", "POST /guests/hook", "PUT /{sid}"))
 def start(w, step, hold):
     w.guest.start(hold.halfway)
     w.guest.should_run = True

@@ -4,12 +4,12 @@
 #include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/visible.h"
-#include "core/guest/follow.h"
 #include "core/guest/guest.h"
 #include "core/guest/migration.h"
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
+#include "core/hook/hook.h"
 #include "wire/json.h"
 
 static bool shows_volid(const Request *r, json_object *volid)
@@ -64,18 +64,9 @@ static void locate(Request *r)
         guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
 }
 
-static void list_volumes(Request *r)
+static void report_event(Request *r)
 {
-        const char *text = request_get(r, "disks");
-        AUTO_JSON *guest = json_object_new_object(), *disks = NULL;
-
-        if (json_parse(text, strlen(text), &disks) < 0 || !json_object_is_type(disks, json_type_array))
-                request_fail_status(r, 400, "disks", "expected a JSON array");
-        else if (json_add(guest, "needs", TAKE(disks)) < 0 ||
-                 json_add_string(guest, "uuid", request_get(r, "uuid")) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                follow_list_volumes(r->core, guest, request_on_reply, r);
+        hook_call(r->core, request_get(r, "event"), request_on_reply, r);
 }
 
 static int permit_check(const Request *r, struct storaged_error *err)
@@ -166,13 +157,8 @@ static const ParamSpec locate_params[] = {
         { 0 },
 };
 
-static const ParamSpec volumes_params[] = {
-        { .name = "disks",
-          .flags = PARAM_REQUIRED,
-          .max_length = 512u << 10,
-          .description =
-                  "Its disks and their layers, as JSON like the `needs` of a guest; `path` is QEMU's file name." },
-        { .name = "uuid", .flags = PARAM_EMPTY, .max_length = 36, .description = "Its UUID." },
+static const ParamSpec hook_params[] = {
+        { .name = "event", .flags = PARAM_REQUIRED, .max_length = 1u << 20, .description = "The event, as JSON." },
         { 0 },
 };
 
@@ -209,9 +195,9 @@ const Route guest_routes[] = {
           .handler = list_guests },
         { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
-        { "POST", "/nodes/{node}/guests/volumes", volumes_params, .permission = PERMIT_ROOT,
-          .description = "The volumes to activate and deactivate with a guest. It changes nothing.",
-          .handler = list_volumes },
+        { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
+          .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
+          .handler = report_event },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
           .handler = resume },

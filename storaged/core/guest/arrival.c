@@ -104,17 +104,6 @@ static int tell_libvirt(Job *j, const Arrival *a, const char *op, json_object **
         return job_agent(j, AGENT_LIBVIRT, op, &a->guest, NULL, ret, err);
 }
 
-static int commit(Job *j, const Arrival *a, struct storaged_error *err)
-{
-        MigrateCall what = { .op = MIGRATE_COMMIT, .volume = a->ticket.volume, .target = a->ticket.target };
-        JobCall *call = job_call_new(j, err, "committing the migration of volume '%s'", what.volume);
-
-        if (!call)
-                return err->code;
-        migrate_call(job_get_core(j), &what, job_call_on_reply, call);
-        return job_call_wait(call, NULL, NULL, NULL, err);
-}
-
 static int note_pause(Job *j, void *arrival, struct storaged_error *err)
 {
         (void) j, (void) err;
@@ -155,7 +144,8 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
                 a->facts.is_held &= r < 0;
                 break;
         case ARRIVAL_COMMIT:
-                r = commit(j, a, err);
+                r = job_migrate_volume(
+                        j, &(MigrateCall) { MIGRATE_COMMIT, a->ticket.volume, .target = a->ticket.target }, err);
                 break;
         }
         return r;

@@ -52,8 +52,7 @@ void follow_end(Core *c)
         free(TAKE(c->follower));
 }
 
-/* The hook of a guest that has ended waits for this lock. Otherwise a lease could be taken after its release. */
-static int lock_guest(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
+int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
 {
         char name[64];
 
@@ -76,7 +75,7 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
 
         if (r < 0 || !state.is_contested || state.is_moving || state.is_held == (op == VOLUME_ACTIVATE))
                 return r;
-        r = lock_guest(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
+        r = job_lock_leases(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
         if (r < 0 || pid != f->pid)
                 return r;
         r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
@@ -242,48 +241,3 @@ const Duty follow_duty = {
         .retry_max_usec = 30 * USEC_PER_SEC,
         .failure = "can't take the leases of a running guest",
 };
-
-/* --- for the hook */
-
-static int add_row(Job *j, const GuestVolume *v, json_object *rows, struct storaged_error *err)
-{
-        GuestVolumeState state = { .is_held = true };
-        int r = v->lease == NEED_LEASE_KEEP ? job_guest_volume_state(j, v->volid, &state, err) : 0;
-        json_object *row;
-
-        if (r < 0 || !state.is_held)
-                return r;
-        row = json_push_object(rows);
-        if (json_add_string(row, "volume", v->volid) < 0 ||
-            json_add_bool01(row, "readonly", v->lease == NEED_LEASE_READ) < 0)
-                return error_oom(err);
-        return 0;
-}
-
-static int list_volumes(Job *j, void *guest, json_object **ret, struct storaged_error *err)
-{
-        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
-        AUTO_JSON *rows = json_object_new_array();
-        AUTO(guest_deinit) Guest g = { 0 };
-        int r = rows && guest_from_json(guest, &g) >= 0 ? lock_guest(j, &g, &lock, err) : error_oom(err);
-
-        if (r >= 0)
-                r = job_guest_locate_needs(j, &g, err) ?: job_guest_add_bases(j, &g, err);
-        if (r >= 0)
-                r = job_guest_choose_volumes(j, &g, err) ?: job_guest_volumes(j, &g, &volumes, err);
-        VEC_EACH (v, &volumes)
-                if (r >= 0)
-                        r = add_row(j, v, rows, err);
-        if (r >= 0)
-                *ret = TAKE(rows);
-        return r;
-}
-
-void follow_list_volumes(Core *c, json_object *guest, reply_fn fn, void *userdata)
-{
-        const JobSpec spec = { "list", "volumes", .run = list_volumes, .data = json_object_get(guest),
-                               .free_data = json_release };
-
-        job_begin(c, &spec, fn, userdata);
-}

@@ -165,18 +165,15 @@ static int check_device_paths(const Checked *g, const StorageConfig *s, struct s
 static int check_chain(Job *j, Checked *g, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
-        const char *name = volid_get_file_name(g->volid), *snap = json_get_string(g->request->args, "snapshot") ?: "";
+
         const bool is_device = s->type->naming == STORAGED_NAMING_LVM;
         AUTO(freep) char *deleted = NULL;
         int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
 
         if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
                 return r ?: in_use_check_chain(&g->guests, g->volid, NULL, err);
-        if (is_device)
-                r = str_printf(&deleted, "%s:snap_%.*s_%s.qcow2", s->id, (int) (strrchr(name, '.') - name), name, snap);
-        else
-                r = str_printf(&deleted, "%.*ssnap-%s-%s", (int) (name - g->volid), g->volid, snap, name);
-        if (r < 0)
+        deleted = volid_of_snapshot(g->volid, json_get_string(g->request->args, "snapshot") ?: "");
+        if (!deleted)
                 return error_oom(err);
         return job_find_overlays_beside(j, g->volid, &g->guests, err)
                        ?: in_use_check_chain(&g->guests, g->volid, deleted, err);

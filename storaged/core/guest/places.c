@@ -358,20 +358,11 @@ static int drop_watchers_without_lease(Job *j, Need *n)
         return r;
 }
 
-int job_guest_locate_needs(Job *j, Guest *g, struct storaged_error *err)
+int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, g) {
-                AUTO(need_deinit) Need found = { 0 };
-                int r = job_guest_locate(j, n->path, &found, err);
-
-                if (r < 0)
-                        return r;
-                if (drop_watchers_without_lease(j, &found) < 0 || str_set(&n->volid, found.volid) < 0)
+        GUEST_EACH_NEED (n, g)
+                if (drop_watchers_without_lease(j, n) < 0)
                         return error_oom(err);
-                strlist_deinit(&n->aliases);
-                n->aliases = found.aliases;
-                found.aliases = STRLIST_INIT;
-        }
         return 0;
 }
 

@@ -56,8 +56,8 @@ int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error 
 int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
 /* The same for each need of the guest. */
 int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
-/* Sets the ids of each need, whose `path` is a file name of QEMU. */
-int job_guest_locate_needs(Job *j, Guest *g, struct storaged_error *err);
+/* For needs that were located `with_watchers`: keeps the id on such a storage only if it has a lease. */
+int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);
 /* 1 if the volume is a symbolic link, else 0. */

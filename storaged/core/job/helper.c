@@ -2,7 +2,11 @@
 /* A process has one owner at a time: the call that uses it, the caller that holds it, or the Helper as its spare. */
 #include "core/job/helper.h"
 
+#include "base/fs.h"
 #include "base/timer.h"
+#include "wire/json.h"
+
+#define INLINE_ARGS_MAX (64u << 10) /* longer ones, such as the definition of a large guest, are passed in a file */
 
 int helper_init(Helper *h, sd_event *event, const char *program, const WorkerLimits *limits, uint64_t idle_usec)
 {
@@ -67,14 +71,19 @@ static enum job_stop kill_at_end(void *data, bool is_end)
 static int ask(Job *j, Worker **w, const HelperCall *call, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const WorkerCall request = { .op = call->op,
-                                     .args = call->args,
-                                     .fd = -1,
-                                     .timeout_usec = call->timeout_usec,
-                                     .done = job_call_on_body,
-                                     .userdata = job_call_new(j, err, "%s", call->step) };
+        const char *args = call->args ? json_text(call->args) ?: "" : "";
+        const bool is_long = strlen(args) > INLINE_ARGS_MAX;
+        AUTO(closep) int file = is_long ? fs_open_memory(args, strlen(args)) : -EBADF;
+        WorkerCall request = { .op = call->op,
+                               .args = is_long ? NULL : call->args,
+                               .fd = file,
+                               .timeout_usec = call->timeout_usec,
+                               .done = job_call_on_body };
         int r;
 
+        if (is_long && file < 0)
+                return error_set(err, file, "%s: can't call '%s': %s", call->label, call->op, strerror(-file));
+        request.userdata = job_call_new(j, err, "%s", call->step);
         if (!request.userdata)
                 return err->code;
         if (worker_call(*w, &request, &why) < 0)

@@ -25,6 +25,7 @@ enum record_kind {
         RECORD_MANAGED,
         RECORD_LOAN,
         RECORD_SAVED_GUEST,
+        RECORD_HOOK_EVENT,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_DEFINITIONS,

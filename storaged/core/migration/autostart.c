@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record is in /run, so it lasts as long as the boot. libvirt's hook reads it, too. */
+/* The record is in /run, so it lasts as long as the boot. */
 #include "core/migration/autostart.h"
 
 #include "base/log.h"
@@ -42,6 +42,14 @@ static int store(const Core *c, const Autostart *a, struct storaged_error *err)
         return record ? record_store(&c->paths, RECORD_AUTOSTART, NULL, record, NULL, err) : error_oom(err);
 }
 
+static int load(const Core *c, Autostart *ret, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        int r = record_load(&c->paths, RECORD_AUTOSTART, NULL, &record, err);
+
+        return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
+}
+
 /* "NAME.xml" for each guest with autostart. Without libvirt's help, which a node without such guests may not have. */
 static int list_links(const Core *c, StrList *ret, struct storaged_error *err)
 {
@@ -57,6 +65,22 @@ static bool has_link(const StrList *links, const char *name)
                 if (str_eq(str_skip(links->items[i], name), ".xml"))
                         return true;
         return false;
+}
+
+int autostart_check(const Core *c, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList links = STRLIST_INIT;
+        AUTO(autostart_deinit) Autostart a = { 0 };
+        int r = load(c, &a, err);
+
+        if (r < 0 || a.is_done || str_eq(a.current, name) || strlist_has(&a.tried, name))
+                return r;
+        r = list_links(c, &links, err);
+        if (r >= 0 && has_link(&links, name))
+                return error_set(err, -EBUSY,
+                                 "it has autostart: storaged starts it in its turn, when there is quorum and its "
+                                 "storages are active");
+        return r;
 }
 
 /* 1 if it is ours to start. One that has run since the boot is not. */
@@ -147,13 +171,10 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList links = STRLIST_INIT;
         AUTO(autostart_deinit) Autostart a = { 0 };
-        AUTO_JSON *record = NULL;
         Core *c = job_get_core(j);
-        int r = record_load(&c->paths, RECORD_AUTOSTART, NULL, &record, err);
+        int r = load(c, &a, err);
 
         (void) data;
-        if (r >= 0 && record)
-                r = json_struct_read(fields, record, &a, err);
         if (r < 0 || a.is_done)
                 return r;
         r = list_links(c, &links, err);

@@ -7,3 +7,6 @@
  * itself, but too early: there is no quorum yet, or a storage is not active. Its hook leaves such a guest to this duty.
  */
 extern const Duty autostart_duty;
+
+/* -EBUSY if the guest's turn has not come yet. */
+int autostart_check(const Core *c, const char *name, struct storaged_error *err);

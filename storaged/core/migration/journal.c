@@ -88,6 +88,20 @@ int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err)
         return r;
 }
 
+int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err)
+{
+        AUTO(migrations_deinit) Migrations all = { 0 };
+        int r = migrations_load(c, &all, err);
+
+        VEC_EACH (m, &all)
+                if (r >= 0 && str_eq(m->name, name) && migration_has_guest(m)) {
+                        *ret = *m;
+                        *m = (Migration) { 0 };
+                        return 1;
+                }
+        return r;
+}
+
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err)
 {
         Migration next = *m;

@@ -55,6 +55,8 @@ bool migration_has_guest(const Migration *m);
 int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err);
 /* Replaces *ret. -ENOENT: there is none. */
 int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err);
+/* 1: *ret, which was zeroed, is the one that has the guest; 0: there is none. */
+int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err);
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err);
 int migration_forget(const Core *c, const Migration *m, struct storaged_error *err);
 

@@ -67,7 +67,7 @@ int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *m
 static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
-        JobCall *call;
+
         int r = job_read_records(j, what->volume, &v, err);
 
         if (r < 0)
@@ -75,11 +75,7 @@ static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struc
         /* While this node was down, the guest may have been recovered, and be on its way to that target again. */
         if (what->op != MIGRATE_PREPARE && v->ticket.state != TICKET_NONE && !str_eq(v->ticket.source, m->source))
                 return 0;
-        call = job_call_new(j, err, "handing over volume '%s'", what->volume);
-        if (!call)
-                return err->code;
-        migrate_call(job_get_core(j), what, job_call_on_reply, call);
-        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+        return job_migrate_volume(j, what, err);
 }
 
 int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err)

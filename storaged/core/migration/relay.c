@@ -14,7 +14,7 @@
 #define START_USEC (30 * USEC_PER_SEC)
 #define ERROR_MAX 1024
 
-static char *get_path(const Core *c, const Migration *m, const char *file)
+char *relay_get_path(const Core *c, const Migration *m, const char *file)
 {
         char *path = NULL;
 
@@ -30,8 +30,8 @@ int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err)
 /* QEMU's user may reach its own socket, and nothing else. */
 static int make_directory(const Core *c, const Migration *m, const RelaySpec *spec)
 {
-        AUTO(freep) char *top = get_path(c, m, "/.."), *own = get_path(c, m, "");
-        AUTO(freep) char *qemu = get_path(c, m, "/qemu"), *running = get_path(c, m, "/running");
+        AUTO(freep) char *top = relay_get_path(c, m, "/.."), *own = relay_get_path(c, m, "");
+        AUTO(freep) char *qemu = relay_get_path(c, m, "/qemu"), *running = relay_get_path(c, m, "/running");
         int r = top && own && qemu && running ? fs_mkdir_p(qemu, 0700) : -ENOMEM;
 
         if (r >= 0 &&
@@ -52,7 +52,7 @@ static int add_libvirt_socket(const Core *c, json_object *args)
 
 static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_object *args)
 {
-        AUTO(freep) char *directory = get_path(c, m, "");
+        AUTO(freep) char *directory = relay_get_path(c, m, "");
         const LinkCerts own = links_get_certs(c->links);
         char memory[MIGRATION_SOCKET_SIZE];
 
@@ -103,7 +103,7 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 
 char *relay_stop(const Core *c, const Migration *m)
 {
-        AUTO(freep) char *directory = get_path(c, m, ""), *file = get_path(c, m, "/error");
+        AUTO(freep) char *directory = relay_get_path(c, m, ""), *file = relay_get_path(c, m, "/error");
         char *error = NULL;
 
         if (file)

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Starts and ends a migration's storaged-relay. It works in RELAY_DIRECTORY/ID, which has its sockets for libvirt and
- * for the memory, and runs while the file `running` exists there. That has the guest's UUID, for libvirt's hook.
+ * for the memory, and runs while the file `running` exists there. That has the guest's UUID, for the hook of 0.3.0.
  */
 #include "core/migration/journal.h"
 
@@ -16,6 +16,8 @@ typedef struct RelaySpec {
         unsigned uid, gid;   /* of QEMU, only on the target */
 } RelaySpec;
 
+/* `file` begins with a slash, or is empty. The caller frees it; NULL: out of memory. */
+char *relay_get_path(const Core *c, const Migration *m, const char *file);
 /* This node's certificate; borrowed until the next wait. */
 int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err);
 /* ret_port may be NULL. */

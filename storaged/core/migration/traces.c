@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * libvirt stores the phase `confirm3` in the domain's status file once the target has all of the memory. From then on
- * it never resumes the copy here, not even after a restart. It ends QEMU, runs the hook, and removes the file; so the
- * hook leaves a note of what it has seen there.
+ * it never resumes the copy here, not even after a restart. It ends QEMU, runs the hook, and removes the file; so what
+ * the hook has seen there is noted.
  */
 #include "core/migration/traces.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 
 #include "base/fs.h"
@@ -31,16 +32,53 @@ static bool status_has(const Core *c, const Migration *m, const char *words)
         return status && strstr(status, words);
 }
 
+static bool has_note(const Core *c, const Migration *m, const char *name)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, name);
+
+        return path && fs_exists(path) > 0;
+}
+
+static int write_note(const Core *c, const Migration *m, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, name);
+        AUTO(closep) int fd = path ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -EBADF;
+
+        if (!path)
+                return error_oom(err);
+        return fd < 0 && errno != ENOENT ? error_set(err, -errno, "can't write %s: %m", path) : 0;
+}
+
+int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        return write_note(c, m, "/departed", err);
+}
+
+int traces_note_arrival(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        return write_note(c, m, "/arriving", err);
+}
+
+bool traces_show_arrival(const Core *c, const Migration *m)
+{
+        return has_note(c, m, "/arriving");
+}
+
+void traces_forget_arrival(const Core *c, const Migration *m)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, "/arriving");
+
+        if (path)
+                (void) fs_unlink(path); /* it also goes with the relay */
+}
+
 bool traces_show_departure(const Core *c, const Migration *m)
 {
-        AUTO(freep) char *note = NULL;
         pid_t pid = 0;
 
         if (domain_read_pid(c, m->name, &pid, NULL) < 0 || pid != 0)
                 return false;
-        return status_has(c, m, " async='migration out' phase='confirm3'") ||
-               (str_printf(&note, "%s" RELAY_DIRECTORY "/%s/departed", c->paths.root, m->id) >= 0 &&
-                fs_exists(note) > 0);
+        return status_has(c, m, " async='migration out' phase='confirm3'") || has_note(c, m, "/departed");
 }
 
 bool traces_show_pause(const Core *c, const Migration *m)

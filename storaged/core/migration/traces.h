@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What libvirt's files on the source tell about a migration, even while libvirtd hangs. Unknown is false. */
+/* What libvirt's files and its hook tell about a migration, even while libvirtd hangs. Unknown is false. */
 #include "core/migration/journal.h"
 
 /* Whether the copy here has ended as a result of the migration. */
@@ -9,3 +9,11 @@ bool traces_show_departure(const Core *c, const Migration *m);
 bool traces_show_pause(const Core *c, const Migration *m);
 /* Updates the journal's definition and autostart, which may have been edited meanwhile. */
 void traces_read_definition(const Core *c, Migration *m);
+
+/* From the hook. This lets the target be resumed even if libvirt then hangs, or forgets why the guest has ended. */
+int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err);
+/* On the target, these tell the start of the incoming copy from that of an old definition, which the ticket admits,
+ * too. */
+int traces_note_arrival(const Core *c, const Migration *m, struct storaged_error *err);
+bool traces_show_arrival(const Core *c, const Migration *m);
+void traces_forget_arrival(const Core *c, const Migration *m);

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "core/guest/saved.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume-job.h"
@@ -80,44 +81,13 @@ int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-/* A note without leases was written while storaged could not be asked, and may be for any volume. */
-static bool keeps_volume(const char *text, const char *volid)
-{
-        AUTO_JSON *note = NULL;
-        json_object *leases;
-
-        if (json_parse(text, strlen(text), &note) < 0)
-                return true;
-        if (json_get_bool(note, "has-run", false)) /* that memory is outdated */
-                return false;
-        leases = json_get(note, "leases");
-        return json_get_uint(note, "time", 0) > 0 ||
-               (leases && strstr(json_text(leases) ?: "", volid_get_file_name(volid)));
-}
-
-static int check_not_saved(const Claim *c, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(&c->core->paths, RECORD_SAVED_GUEST, &names, err);
-
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                AUTO(freep) char *note = NULL;
-
-                r = record_load_text(&c->core->paths, RECORD_SAVED_GUEST, names.items[i], &note, err);
-                if (r >= 0 && note && keeps_volume(note, c->volid))
-                        return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
-                                         c->volid, c->core->node);
-        }
-        return r;
-}
-
 static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
         char boot[BOOT_ID_SIZE] = "";
 
         (void) boot_id_read(boot);
         if (volume_is_held_by(v, c->core->node) && volume_may_have_lapsed(v, boot))
-                return check_not_saved(c, err);
+                return saved_check_none(c->core, v, err);
         return volume_is_free(v) ? 0 : volume_refuse(v, err);
 }
 

@@ -228,6 +228,16 @@ void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata)
         fn(userdata, NULL, &err);
 }
 
+int job_migrate_volume(Job *j, const MigrateCall *what, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "handing over volume '%s'", what->volume);
+
+        if (!call)
+                return err->code;
+        migrate_call(job_get_core(j), what, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
 /* --- recovery */
 
 struct Recovery {

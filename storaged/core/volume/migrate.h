@@ -31,6 +31,9 @@ typedef struct MigrateCall {
  */
 void migrate_call(Core *c, const MigrateCall *call, reply_fn fn, void *userdata);
 
+/* The same for one volume, from a job. */
+int job_migrate_volume(Job *j, const MigrateCall *what, struct storaged_error *err);
+
 #define MIGRATE_SETTLE_USEC (3 * USEC_PER_SEC) /* on pmxcfs the other node needs up to a second */
 enum { MIGRATE_E_UNSETTLED = 1 };
 /* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the volume's lock. */

@@ -4,11 +4,10 @@
 import json
 import os
 import signal
-import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import REPO, main, wait_until
+from harness import main, wait_until
 from labcase import LabCase
 from labguest import Counter
 from laboracle import Oracle, finds
@@ -129,10 +128,8 @@ class Tgt(IscsiCase):
     def lun_of_several_storages(self):
         """The guest's device has a name in each."""
         def located():
-            """By libvirt's hook."""
-            shutil.copy(f"{REPO}/hooks/libvirt/qemu", f"{self.lab.share}/hook.py")
-            return self.sh("cd /share; python3 -c 'import hook, sys; print(*map(hook.locate, sys.argv[1:]))' "
-                           f"{san.device(1)} /dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}").split()
+            return [self.sh(f"pvesh get /nodes/localhost/guests/locate --file {path} --output-format json").strip().strip('"')
+                    for path in (san.device(1), f"/dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}")]
 
         self.sh(f"pvesm add iscsi too --portal {A} --target {san.TARGET} --force; pvesm add multipath twin --content images")
         for volume in VOLUME, VOLUME.replace("san", "too"), f"twin:{san.wwid(1)}":

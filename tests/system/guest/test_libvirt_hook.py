@@ -1,8 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """hooks/libvirt/qemu, called as libvirt calls it, on two nodes that share a cluster directory and a storage."""
-import importlib.machinery
-import importlib.util
+import json
 import os
 import pathlib
 import sys
@@ -38,6 +37,7 @@ XML = """<domain type='kvm' id='1'>
   </devices>
 </domain>"""
 ONE, TWO, SHARED = (f"sh:100/vm-100-disk-{i}.raw" for i in range(3))
+VDA = "<target dev='vda'/>"
 
 
 class Hook(DaemonTest):
@@ -222,22 +222,56 @@ class Hook(DaemonTest):
         self.assertEqual(self.held(), ([], []))
 
     def volumes_of(self, disks):
-        loader = importlib.machinery.SourceFileLoader("libvirt_hook", REPO + "/hooks/libvirt/qemu")
-        hook = importlib.util.module_from_spec(importlib.util.spec_from_loader("libvirt_hook", loader))
-        loader.exec_module(hook)
-        hook.ROOT = self.tmp + "/n1"
-        return [v for v, _ in hook.volumes_of(f"<domain><devices>{disks}</devices></domain>")]
+        """Those that a start leases."""
+        def leased():
+            files = [*pathlib.Path(self.tmp).glob("cluster/priv/storaged/leases/*/*"), *pathlib.Path(self.tmp).glob("n1/var/lib/storaged/leases/*/*")]
+            return sorted(json.loads(f.read_text())["volume"] for f in files)
+        xml = f"<domain><devices>{disks}</devices></domain>"
+        self.hook("n1", "prepare", "begin", "-", xml=xml)
+        volumes = leased()
+        self.hook("n1", "release", "end", "-", xml=xml)
+        self.assertEqual(leased(), [])
+        return volumes
 
     def test_rbd_images_and_devices_are_found(self):
         with open(self.tmp + "/cluster/storage.cfg", "a") as f:
             f.write("\nrbd: ceph\n\tdisable\n\nrbd: ns\n\tpool kube\n\tnamespace a\n\tdisable\n\nlvm: san\n\tvgname vg-one\n\tdisable\n")
         wait_until(lambda: "san" in [s["storage"] for s in self.nodes["n1"].get("/storage")], "n1 knows the storages")
-        disks = "".join(f"<disk type='network' device='disk'><source protocol='{p}' name='{n}'/></disk>" for p, n in
-                        (("rbd", "rbd/vm-100-disk-9"), ("rbd", "kube/a/vm-100-disk-1"), ("rbd", "kube/vm-100-disk-1"),
-                         ("iscsi", "rbd/vm-100-disk-9"), ("rbd", "other/vm-100-disk-9")))
-        disks += "".join(f"<disk type='block' device='disk'><source dev='{d}'/></disk>" for d in
-                         ("/dev/mapper/vg--one-vm--100--disk--0", "/dev/vg-one/root"))
-        self.assertEqual(self.volumes_of(disks), ["ceph:vm-100-disk-9", "ns:vm-100-disk-1", "san:vm-100-disk-0"])
+        pool = pathlib.Path(self.tmp, "n1/etc/libvirt/storage/images.xml")
+        pool.parent.mkdir(parents=True)
+        pool.write_text("<pool type='rbd'><source><host name='mon'/><name>rbd</name></source></pool>")
+        for source, storage in (("protocol='rbd' name='rbd/vm-100-disk-9'", "ceph"), ("protocol='rbd' name='kube/a/vm-100-disk-1'", "ns"),
+                                ("protocol='rbd' name='kube/vm-100-disk-1'", None), ("protocol='iscsi' name='rbd/vm-100-disk-9'", None),
+                                ("protocol='rbd' name='other/vm-100-disk-9'", None), ("pool='images' volume='vm-100-disk-9'", "ceph"),
+                                ("dev='/dev/mapper/vg--one-vm--100--disk--0'", "san"), ("dev='/dev/vg-one/root'", None)):
+            r = self.hook("n1", "prepare", "begin", "-", xml=f"<domain><devices><disk><source {source}/></disk></devices></domain>", check=False)
+            self.assertRegex(r.err, f"storage '{storage}' is disabled" if storage else "^$", source)
+
+    def test_a_definition_may_be_long(self):
+        xml = XML.format(top=self.top).replace("<devices>", f"<description>{'<>'.replace('<', '&lt;') * 60000}</description><devices>")
+        self.hook("n1", "prepare", "begin", "-", xml=xml)
+        self.assertEqual(self.held(), (["n1"], ["n1"]))
+
+    def test_a_refused_migration_leaves_no_ticket(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.migrate("prepare", target="n2")
+        self.hook("n2", "release", "end", "failed")
+        wait_until(lambda: not os.listdir(self.tmp + "/cluster/priv/storaged/tickets"), "the source's half follows")
+        self.assertEqual(self.held(), (["n1"], ["n1"]))
+
+    def test_an_event_that_was_kept_counts_once(self):
+        """storaged may have handled it after the hook gave up."""
+        self.hook("n1", "prepare", "begin", "-")
+        self.nodes["n1"].stop()
+        self.managed_save()
+        kept, = pathlib.Path(self.tmp, "n1/var/lib/storaged/hook-events").iterdir()
+        event = kept.read_text()
+        self.nodes["n1"] = Daemon(f"{self.tmp}/n1", node="n1")
+        self.daemons.append(self.nodes["n1"])
+        self.hook("n1", "started", "begin", "-")
+        kept.write_text(event)
+        self.cli_refused(self.restore(), text="since its managed save")
+        self.assertFalse(kept.exists())
 
     def test_pools_content_dirs_and_data_files_are_found(self):
         d = self.nodes["n1"]
@@ -246,9 +280,9 @@ class Hook(DaemonTest):
         pool = pathlib.Path(self.tmp, "n1/run/libvirt/storage/vms.xml")
         pool.parent.mkdir(parents=True)
         pool.write_text(f"<poolstate><pool type='dir'><target><path>{self.top}/images/100</path></target></pool></poolstate>")
-        pooled = "<disk type='volume'><source pool='{}' volume='vm-100-disk-0.raw'/></disk>"
-        layered = f"<disk type='file'><source file='{d.path(own)}'><dataStore><source file='{d.path(TWO)}'/></dataStore></source></disk>"
-        self.assertEqual(self.volumes_of(pooled.format("vms") + layered), [ONE, own, TWO])
+        pooled = "<disk type='volume'><source pool='{}' volume='vm-100-disk-0.raw'/><target dev='vdb'/></disk>"
+        layered = f"<disk type='file'><source file='{d.path(own)}'><dataStore><source file='{d.path(TWO)}'/></dataStore></source>{VDA}</disk>"
+        self.assertEqual(self.volumes_of(pooled.format("vms") + layered), [own, ONE, TWO])
         r = self.hook("n1", "prepare", "begin", "-", xml=f"<domain><devices>{pooled.format('lost')}</devices></domain>", check=False)
         self.assertEqual(r.rc, 1)
         self.assertIn("no definition of pool 'lost'", r.err)
@@ -256,7 +290,7 @@ class Hook(DaemonTest):
     def test_the_base_of_an_external_snapshot_is_leased_and_released(self):
         base = self.nodes["n1"].path(ONE)
         disk = ("<domain><devices><disk type='file'><source file='{}'/><backingStore><source file='" + base + ".middle'/>"
-                f"<backingStore><source file='{base}'/></backingStore></backingStore></disk></devices></domain>")
+                f"<backingStore><source file='{base}'/></backingStore></backingStore>{VDA}</disk></devices></domain>")
         beside, elsewhere = disk.format(base.replace(".raw", ".snap1")), disk.format(self.tmp + "/clone.qcow2")
         self.hook("n1", "prepare", "begin", "-", xml=beside)
         self.assertEqual((self.holders(ONE), self.hook("n2", "prepare", "begin", "-", xml=beside, check=False).rc), (["n1"], 1))
@@ -275,11 +309,11 @@ class Hook(DaemonTest):
         snapshot, overlay = top.replace("/vm-", "/snap-my-vm-old-vm-"), top.replace(".qcow2", ".nightly")
         run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", top, overlay)
         os.symlink(top, self.tmp + "/link")
-        for files, volumes in (([self.tmp + "/link"], [volid]), ([snapshot], [volid]), ([top, snapshot], [volid]), ([overlay], [volid]),
+        for files, volumes in (([self.tmp + "/link"], [volid]), ([snapshot], [volid]), ([overlay], [volid]),
                                ([snapshot.replace(".qcow2", ".nightly"), snapshot], [volid]), ([d.path(ONE), top], [ONE]),
                                ([self.tmp + "/clone.qcow2", snapshot], [])):
-            layers = "".join(f"<source file='{file}'/><backingStore>" for file in files) + "</backingStore>" * len(files)
-            self.assertEqual(self.volumes_of(f"<disk><driver type='qcow2'/>{layers}</disk>"), volumes, files)
+            layers = "<backingStore>".join(f"<source file='{file}'/>" for file in files) + "</backingStore>" * (len(files) - 1)
+            self.assertEqual(self.volumes_of(f"<disk><driver type='qcow2'/>{layers}{VDA}</disk>"), volumes, files)
 
     @needs_root()
     def test_a_disk_is_found_through_a_bind_mount(self):
@@ -298,11 +332,11 @@ class Hook(DaemonTest):
 
         def domain(*files):
             layers = "".join(f"<source file='{file}'/><backingStore>" for file in files) + "</backingStore>" * len(files)
-            return f"<domain><devices><disk type='file'>{layers}</disk></devices></domain>"
+            return f"<domain><devices><disk type='file'>{layers}{VDA}</disk></devices></domain>"
         for above in ((), (self.tmp + "/overlay.qcow2",)):
             for xml in (domain(*above, top), domain(*above, top, gone), domain(*above, top, s1, gone)):
                 self.assertIn("does not match its snapshots", self.hook("n1", "prepare", "begin", "-", xml=xml, check=False).err)
-                self.assertRegex(self.hook("n1", "restore", "begin", "-", xml=xml).out, r"<disk[^<]*<source[^<]*</disk>")
+                self.assertRegex(self.hook("n1", "restore", "begin", "-", xml=xml).out, r"<disk[^<]*<source[^<]*<target[^<]*</disk>")
             for operation in ("restore", "prepare"):
                 self.assertEqual(self.hook("n1", operation, "begin", "-", xml=domain(*above, top, s1)).out, "")
 

@@ -10,7 +10,9 @@ extern const Duty ha_agent_duty;
 void ha_agent_open(void);
 /* After the jobs have ended. */
 void ha_agent_end(Core *c);
-/* For libvirt's hook and a unit's ExecStartPre: fails unless the guest may start here. Copies the name. */
+/* Fails unless the domain may start here. */
+int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err);
+/* The same for a request, such as that of a unit's ExecStartPre. Copies the name. */
 void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata);
 
 enum ha_shutdown_phase {

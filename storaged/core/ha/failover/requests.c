@@ -41,15 +41,12 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         return n;
 }
 
-static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
+int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        bool is_incoming = name && migration_get_role(c, name) == MIGRATION_TARGET;
+        bool is_incoming = migration_get_role(c, name) == MIGRATION_TARGET;
         int r;
 
-        (void) ret;
-        if (!name)
-                return error_oom(err);
         /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
         r = admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err);
         if (r >= 0 || r == -EPERM)
@@ -57,6 +54,12 @@ static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_e
         /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
         return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
                                                                                              : r;
+}
+
+static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return name ? job_ha_admit_domain(j, name, err) : error_oom(err);
 }
 
 /* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */

@@ -109,6 +109,8 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
                 if (r >= 0 && known && !json_get(known, "pinned"))
                         r = json_add_string(known, "pinned",
                                             is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned"));
+                if (r >= 0 && known && !xml_child(node, "readonly"))
+                        r = json_add_bool01(known, "readonly", false);
                 if (r >= 0 && name)
                         r = json_add_bool01(known ?: disk, flag, true);
                 if (r >= 0 && name && !known)

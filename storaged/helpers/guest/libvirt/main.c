@@ -11,6 +11,7 @@
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/libvirt/event.h"
 #include "helpers/guest/libvirt/fill.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
@@ -161,6 +162,10 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "listen"))
                 return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
         lookup_forget();
+        if (str_eq(op, "read-event"))
+                return event_read(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
+        if (str_eq(op, "probe"))
+                return event_probe(json_get(call, "args"), ret);
         if (str_eq(op, "read-status"))
                 return stored_read_status(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
         if (str_eq(op, "list-stored"))

@@ -5,5 +5,6 @@
 
 int stack_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
                         struct storaged_error *err);
-/* Makes the snapshots below a live <disk> read-only, as the hook does at a start. */
+/* Makes the snapshots below a live <disk> read-only. Without --shallow, `virsh blockcommit` would write into the oldest
+ * one. */
 int stack_protect(const xmlNode *disk, struct storaged_error *err);

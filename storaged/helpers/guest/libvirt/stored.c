@@ -27,23 +27,45 @@ static xmlDoc *read_file(const char *path)
         return xmlReadFile(path, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 }
 
+/* Makes a volume of that RBD pool a network disk. */
+static int resolve_rbd(const xmlNode *pool, xmlNode *source)
+{
+        const xmlNode *servers = xml_child(pool, "source");
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "") < 0 ||
+            !xml_set(source, "protocol", "rbd") || !xml_set(source, "name", name))
+                return -ENOMEM;
+        for (xmlNode *host = xml_child(servers, "host"); host; host = xml_next(host->next, "host"))
+                if (!xml_set(xml_add(source, "host"), "name", xml_get(host, "name") ?: ""))
+                        return -ENOMEM;
+        return 0;
+}
+
 /* Gives a volume of a pool its path. If the pool has none, the volume is still known by its name. */
-static int resolve_pool(const char *root, xmlNode *source)
+static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
 {
         static const char *const tops[] = { "run", "etc" }; /* a transient pool is only in the first */
+        const char *name = xml_get(source, "pool");
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *path = NULL;
+        const xmlNode *pool;
 
-        for (size_t i = 0; xml_get(source, "pool") && !path && i < ELEMENTSOF(tops); i++) {
-                AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        if (!name)
+                return 0;
+        for (size_t i = 0; !doc && i < ELEMENTSOF(tops); i++) {
                 AUTO(freep) char *file = NULL;
-                const xmlNode *top;
 
-                if (str_printf(&file, "%s/%s/libvirt/storage/%s.xml", root, tops[i], xml_get(source, "pool")) < 0)
+                if (str_printf(&file, "%s/%s/libvirt/storage/%s.xml", root, tops[i], name) < 0)
                         return -ENOMEM;
                 doc = read_file(file);
-                top = xmlDocGetRootElement(doc);
-                path = disk_xml_path_in_pool(xml_child(top, "pool") ?: top, source);
         }
+        if (!doc)
+                return json_add_string(guest, "unknown-pool", name);
+        pool = xml_child(xmlDocGetRootElement(doc), "pool") ?: xmlDocGetRootElement(doc);
+        if (str_eq(xml_get(pool, "type"), "rbd"))
+                return resolve_rbd(pool, source);
+        path = disk_xml_path_in_pool(pool, source);
         return path && !xml_set(source, "file", path) ? -ENOMEM : 0;
 }
 
@@ -98,13 +120,19 @@ static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char
         json_object *needs = json_ensure(guest, "needs", json_object_new_array);
 
         DISK_EACH (disk, doc)
-                if (resolve_pool(rd->root, xml_child(disk, "source")) < 0)
-                        return -ENOMEM;
+                for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
+                        if (resolve_pool(rd->root, xml_child(layer, "source"), guest) < 0)
+                                return -ENOMEM;
         if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
             json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
                 return -ENOMEM;
         return domain_add_disks(NULL, doc, flag, rd->places, needs)
                        ?: needs_add_stored(doc, flag, NULL, rd->places, needs);
+}
+
+int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object *places, json_object *guest)
+{
+        return describe(&(Reading) { root, places }, doc, name, "configured", guest);
 }
 
 /* The definition in a managed save may have other disks. If it is damaged, libvirt can't restore it either. */

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/event.h"
+
+#include <fcntl.h>
+#include <libxml/parser.h>
+
+#include "helpers/guest/libvirt/domain.h"
+#include "helpers/guest/libvirt/stack.h"
+#include "helpers/guest/libvirt/stored.h"
+#include "wire/image/layer-link.h"
+#include "wire/json-rows.h"
+
+static const char *get_target(const xmlNode *disk)
+{
+        return xml_get(xml_child(disk, "target"), "dev") ?: "";
+}
+
+/* A link is valid only for the QEMU that it was made for. Another one gets the volume. 1 if there was a link. */
+static int replace_link(xmlNode *disk)
+{
+        for (xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore")) {
+                xmlNode *source = xml_child(layer, "source");
+                const char *group = str_skip(xml_get(source, "dev") ?: "", LAYER_LINKS "/");
+                const char *volume = group ? strchr(group, '@') : NULL;
+                AUTO(freep) char *path = NULL;
+
+                if (!volume)
+                        continue;
+                if (str_printf(&path, "/dev/%.*s/%.*s", (int) (volume - group), group, (int) strcspn(volume + 1, "@"),
+                               volume + 1) < 0 ||
+                    !xml_set(source, "dev", path))
+                        return -ENOMEM;
+                xml_remove(xml_child(layer, "backingStore"));
+                return 1;
+        }
+        return 0;
+}
+
+static bool has_last_layer(const xmlNode *layer)
+{
+        while (xml_child(layer, "backingStore"))
+                layer = xml_child(layer, "backingStore");
+        return !xml_child(layer, "source");
+}
+
+/* 1 if the disk has changed. */
+static int rewrite_disk(xmlNode *disk, json_object *args, json_object *answer)
+{
+        int r = replace_link(disk);
+
+        if (r < 0 || (r > 0 && json_add_bool01(answer, "has-links", true) < 0))
+                return -ENOMEM;
+        if (json_get(json_get(args, "flatten"), get_target(disk))) {
+                xml_remove(xml_child(disk, "backingStore"));
+                return 1;
+        }
+        if (has_last_layer(disk) &&
+            json_add_bool01(json_ensure(answer, "closed", json_object_new_object), get_target(disk), true) < 0)
+                return -ENOMEM;
+        return r;
+}
+
+int event_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error unprotected = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *xml = NULL;
+        bool is_changed = false;
+        int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
+
+        if (r < 0)
+                return r;
+        DISK_EACH (disk, doc) {
+                r = rewrite_disk(disk, args, answer);
+                if (r < 0)
+                        return r;
+                is_changed |= r > 0;
+                if (json_get_bool(args, "protect", false))
+                        (void) stack_protect(disk, &unprotected); /* it must not keep the guest from its leases */
+        }
+        if (is_changed && !(xml = xml_to_text(doc)))
+                return -ENOMEM;
+        r = json_add_string(answer, "xml", xml) ?: json_add_text(answer, "warning", unprotected.text);
+        if (r >= 0)
+                r = stored_describe(root, doc, json_get_string(args, "guest"), json_get(args, "places"), answer);
+        if (r >= 0)
+                *ret = TAKE(answer);
+        return r;
+}
+
+int event_probe(json_object *args, json_object **ret)
+{
+        AUTO(closep) int fd = open(json_get_string(args, "path") ?: "", O_RDONLY | O_CLOEXEC);
+        char magic[4] = "";
+
+        *ret = json_object_new_object();
+        return json_add_bool01(*ret, "qcow2",
+                               fd >= 0 && read(fd, magic, sizeof(magic)) > 0 &&
+                                       memcmp(magic, "QFI\xfb", sizeof(magic)) == 0);
+}
