@@ -2,6 +2,7 @@
 /* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
 #include "core/doctor/doctor.h"
 
+#include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/pve/manage.h"
@@ -120,6 +121,17 @@ static void check_machine(Round *round, const Guest *g, const Need *n)
                    "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
 }
 
+static const char *explain_missing_lease(const Round *round, const Guest *g, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
+                return "run `pvesm manage STORAGE`";
+        if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
+                return "run `pvesm activate VOLUME` on this node";
+        return "storaged takes the lease within a minute, or its log says why it can't";
+}
+
 static void check_held(Round *round, const Guest *g, const Need *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -136,14 +148,11 @@ static void check_held(Round *round, const Guest *g, const Need *n)
         round->n_unheld++;
         if (!volume_is_free(v))
                 doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
-                           "make sure that nothing uses the volume on that node, deactivate it there, then activate it "
-                           "here",
+                           "make sure that nothing uses the volume on that node, and deactivate it there",
                            "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
                            volume_get_holder(v));
         else
-                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
-                           g->owner == GUEST_PVE ? "run `pvesm manage STORAGE`"
-                                                 : "run `pvesm activate VOLUME` on this node",
+                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id, explain_missing_lease(round, g, storage),
                            "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
                            g->id, n->volid, n->slot);
 }

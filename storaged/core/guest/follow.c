@@ -14,7 +14,9 @@
 #include "core/guest/domain.h"
 #include "core/guest/places.h"
 #include "core/guest/volumes.h"
+#include "core/volume/managed.h"
 #include "core/volume/volume.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -241,3 +243,88 @@ const Duty follow_duty = {
         .retry_max_usec = 30 * USEC_PER_SEC,
         .failure = "can't take the leases of a running guest",
 };
+
+/* --- guests without a hook */
+
+static int follow_volume(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("follow", "1");
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { op, storage, .args = args, .is_part = true };
+
+        return args ? volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err)
+                    : error_oom(err);
+}
+
+/* 1 or 0. On a storage that is not managed, Proxmox VE would migrate the guest without its lease. */
+static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(v->volid, strcspn(v->volid, ":"));
+        GuestVolumeState state;
+        int r;
+
+        if (v->lease != NEED_LEASE_TAKE || !storage || !core_find_usable(job_get_core(j), storage, NULL))
+                return storage ? 0 : error_oom(err);
+        r = g->owner == GUEST_PVE ? job_managed_get(j, storage, err) : 1;
+        if (r <= 0)
+                return r;
+        r = job_guest_volume_state(j, v->volid, &state, err);
+        return r < 0 ? r : state.is_contested && !state.is_held;
+}
+
+int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        /* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written.
+         */
+        const bool may_take = followed && (g->is_container || str_eq(g->state, "running") ||
+                                           str_eq(g->state, "paused") || str_eq(g->state, "prelaunch"));
+        Guest view = *g;
+        int r, n_lacking = 0;
+
+        if (g->owner == GUEST_NONE || (g->owner == GUEST_LIBVIRT && domain_has_hook(job_get_core(j))))
+                return 0;
+        view.is_running = !g->is_container; /* only its configuration says what a container has open */
+        r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, &view, &volumes, err);
+        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const char *volid = volumes.items[i].volid;
+
+                r = lacks_lease(j, g, &volumes.items[i], err);
+                n_lacking += r > 0;
+                if (r <= 0 || !may_take)
+                        continue;
+                if (follow_volume(j, VOLUME_ACTIVATE, volid, &why) < 0)
+                        log_info("guest %s: can't take its lease yet: %s", g->id, why.text);
+                else if (!strlist_has(followed, volid) && strlist_adds(followed, volid) < 0)
+                        r = error_oom(err);
+        }
+        return r < 0 ? r : n_lacking > 0;
+}
+
+static bool is_needed(const Inventory *running, const char *volid)
+{
+        INVENTORY_EACH (g, running) {
+                const Need *n = g->owner == GUEST_NONE ? NULL : guest_find_need(g, volid);
+
+                if (n && need_is_in_use(g, n))
+                        return true;
+        }
+        return false;
+}
+
+/* A lease that can't be released now is given up when another node asks for it. */
+int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrList *ret_kept,
+                    struct storaged_error *err)
+{
+        JSON_EACH (row, volids) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const char *volid = json_object_get_string(row) ?: "";
+
+                if (is_needed(running, volid) && strlist_adds(ret_kept, volid) < 0)
+                        return error_oom(err);
+                if (!is_needed(running, volid) && follow_volume(j, VOLUME_DEACTIVATE, volid, &why) < 0)
+                        log_info("volume '%s' keeps its lease: %s", volid, why.text);
+        }
+        return job_check_stop(j, err);
+}

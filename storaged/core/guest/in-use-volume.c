@@ -477,7 +477,7 @@ static bool is_concerned(const VolumeJob *request)
         if (is_op(request, VOLUME_HANDOVER))
                 return s->is_shared && !str_eq(json_get_string(args, "step"), "prepare");
         if (is_op(request, VOLUME_DEACTIVATE))
-                return !json_get(args, "snapshot") && !json_get(args, "only_lease");
+                return !json_get(args, "snapshot") && !json_get(args, "only_lease") && !json_get(args, "follow");
         return volume_op_has(request->op, OP_WRITES) &&
                (!is_harmless(request, s) || (get_size_rule(request) && request->is_check_final));
 }

@@ -171,7 +171,7 @@ int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v
         /* Proxmox VE activates volumes by itself, without a lease. */
         if (!disk->is_attached || g->owner == GUEST_PVE)
                 return 0;
-        return error_set(err, -ENOLCK, "it has no lease to hand over: run 'pvesm activate %s' on node %s", v->volid,
+        return error_set(err, -ENOLCK, "it has no lease to hand over yet: try again, or see 'pvesm doctor' on node %s",
                          g->node);
 }
 

@@ -15,6 +15,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/definitions.h"
+#include "core/guest/follow.h"
 #include "core/guest/inventory.h"
 #include "core/guest/volumes.h"
 #include "core/job/record.h"
@@ -24,6 +25,8 @@
 
 #define MOUNTS_MAX (16u << 20)
 #define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
+/* The record protects a guest without a lease meanwhile, and a QEMU that only inspects a disk needs none. */
+#define FOLLOW_USEC (10 * USEC_PER_SEC)
 #define BUSY_USEC (5 * USEC_PER_SEC)
 #define IDLE_USEC (60 * USEC_PER_SEC) /* QEMU may be installed in another place */
 
@@ -32,8 +35,9 @@ typedef struct RunningPublisher {
         char *published; /* the sketch that the record was made from; or NULL */
         char *others;    /* the part of the sketch for what is not a guest; or NULL */
         uint64_t others_usec;
-        StrList leased;  /* "PID VOLUME": known to have its lease, which stays while the guest runs */
-        bool doubts_all; /* the record or leases may be gone, or paths may have become volumes */
+        uint64_t follow_usec; /* when guests get the leases that they lack; 0: none does */
+        StrList leased;       /* "PID VOLUME": known to have its lease, which stays while the guest runs */
+        bool doubts_all;      /* the record or leases may be gone, or paths may have become volumes */
 } RunningPublisher;
 
 void publish_running_end(Core *c)
@@ -209,9 +213,38 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
         return json_get(row, "needs") && json_push(rows, TAKE(row)) < 0 ? error_oom(err) : 0;
 }
 
+static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, struct storaged_error *err)
+{
+        RunningPublisher *p = job_get_core(j)->running_publisher;
+        AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
+        const bool is_due = p->follow_usec > 0 && now_usec() >= p->follow_usec;
+        const size_t n_followed = followed->n;
+        bool lacks_leases = false;
+        int r = 0;
+
+        INVENTORY_EACH (g, v) {
+                size_t n_rows = json_count_rows(rows);
+
+                if (r >= 0)
+                        r = add_row(j, g, rows, &leased, err);
+                if (r >= 0 && json_count_rows(rows) > n_rows)
+                        lacks_leases |= (r = job_follow_guest(j, g, is_due ? followed : NULL, err)) > 0;
+        }
+        strlist_deinit(&p->leased);
+        p->leased = leased;
+        leased = STRLIST_INIT;
+        if (!lacks_leases)
+                p->follow_usec = 0;
+        else if (followed->n > n_followed) /* the next round takes them out of the record */
+                p->follow_usec = now_usec();
+        else if (is_due || p->follow_usec == 0)
+                p->follow_usec = now_usec() + (is_due ? 3 : 1) * FOLLOW_USEC;
+        return r < 0 ? r : 0;
+}
+
 static int write_record(Job *j, bool has_guests, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList followed = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory v = { 0 };
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
@@ -224,17 +257,19 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
                 return error_oom(err);
         if (has_guests)
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err);
-        INVENTORY_EACH (g, &v)
-                if (r >= 0)
-                        r = add_row(j, g, rows, &leased, err);
-        strlist_deinit(&c->running_publisher->leased);
-        c->running_publisher->leased = leased;
-        leased = STRLIST_INIT;
         if (r >= 0)
                 r = job_record_read(j, RECORD_RUNNING, c->node, &old, err);
-        if (r < 0 || (json_object_equal(rows, json_get(old, "guests")) && str_eq(json_get_string(old, "boot"), boot)))
+        if (r >= 0)
+                r = job_follow_ends(j, &v, json_get(old, "followed"), &followed, err)
+                            ?: add_rows(j, &v, rows, &followed, err);
+        if (r < 0)
                 return r;
-        return job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
+        VEC_EACH (volid, &followed)
+                if (json_push_unique(json_ensure(record, "followed", json_object_new_array), *volid) < 0)
+                        return error_oom(err);
+        if (old)
+                json_object_object_del(old, "version");
+        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
 }
 
 static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
@@ -276,7 +311,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 p->doubts_all = false;
         }
         r = take_sketch(j, p, &s, err);
-        if (r >= 0 && !str_eq(p->published, s.text.data ?: "")) {
+        if (r >= 0 &&
+            (!str_eq(p->published, s.text.data ?: "") || (p->follow_usec > 0 && now_usec() >= p->follow_usec))) {
                 r = write_record(j, s.text.len > 0, err);
                 duty_want(c, &definitions_duty, BUSY_USEC); /* an image may have been made or rebased for this start */
         }

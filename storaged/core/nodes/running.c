@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A record is {"boot", "guests": […]}. It counts only if its node has written it since it was booted or upgraded. */
+/* A record is {"boot", "guests": […], "followed"?: volumes}. It counts only if its node has written it since it was
+ * booted or upgraded. */
 #include "core/nodes/running.h"
 
 #include "cluster/membership.h"

@@ -268,7 +268,11 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
 
         (void) ret;
         if (!c->options.reclaim) {
-                r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
+                r = job_read_lease(j, c->volid, &records, err);
+                if (r >= 0 && records->ticket.state != TICKET_NONE)
+                        r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
+                if (r >= 0 && volume_may_have_lapsed(records, NULL))
+                        r = claim_ask_if_lapsed(j, c, err);
                 return r < 0 ? r : 0;
         }
         r = job_read_records(j, c->volid, &records, err);

@@ -59,7 +59,7 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
         }
 }
 
-/* 1 if the holder has rebooted since it activated the volume, and has now given it up. */
+/* 1 if the holder needed the volume only while a guest ran there, and has now given it up. */
 int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

@@ -138,7 +138,7 @@ static int begin(Claim *c)
                 begin_job(c, "deactivate", claim_deactivate, on_end);
         else if (c->call.op == VOLUME_DEACTIVATE)
                 volume_call(c->core, &c->call, on_first_attempt, c);
-        else if (c->is_shared && (c->options.reclaim || has_ticket(c)))
+        else if (c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0)))
                 begin_job(c, "reclaim", claim_before_change, on_cleared);
         else
                 volume_call(c->core, &c->call, on_end, c);

@@ -20,7 +20,7 @@ enum claim_kind {
 typedef struct ClaimOptions {
         enum claim_kind kind;
         bool reclaim;     /* clear leases that are in the way; templates and other content take none */
-        bool if_lapsed;   /* CLAIM_RELEASE: only if this node has rebooted since it activated the volume */
+        bool if_lapsed;   /* CLAIM_RELEASE: only if volume_may_have_lapsed() */
         bool settle;      /* VOLUME_DEACTIVATE: decide the ticket first */
         const char *peer; /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
 } ClaimOptions;

@@ -143,7 +143,8 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                            clock_usec(CLOCK_REALTIME));
         assert(lease_holds(&records->lease, v->core->node));
         (void) boot_id_read(boot); /* without it, the lease never lapses */
-        has_changed = lease_set_boot(&records->lease, v->core->node, boot);
+        has_changed = lease_set_boot(&records->lease, v->core->node, boot) || records->lease.is_followed;
+        records->lease.is_followed = false;
         if (note_process(v) || has_changed || step != ACCESS_GRANT)
                 r = job_store_records(j, records, RECORDS_LEASE, v->lock, err);
         if (r < 0)
@@ -197,6 +198,16 @@ static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
         return job_aside(j, find_rival_lun, v->records, err);
 }
 
+/* The guest has the volume open already, and keeps it in whichever mode it was given. */
+static int follow(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        VolumeRecords *records = v->records;
+
+        lease_take(&records->lease, records->ids[records->home].volid, v->core->node, clock_usec(CLOCK_REALTIME));
+        records->lease.is_followed = true;
+        return job_store_records(j, records, RECORDS_LEASE, v->lock, err) ?: job_fenceable_check(j, v->storage, err);
+}
+
 static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         const VolumeRecords *records = v->records;
@@ -205,6 +216,8 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
 
         if (step < 0)
                 return step;
+        if (json_get(v->args, "follow"))
+                return step == ACCESS_TAKE ? follow(j, v, err) : 0;
         /* A holder stays a writer: as a reader it would admit another writer. */
         if (intent == TO_VIEW && lease_holds(&records->lease, v->core->node))
                 return activation_set_mode(j, v, get_mode(records), err);
@@ -224,6 +237,8 @@ static int deactivate(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int r = volume_access_next(v->records, &v->access, err);
 
+        if (r >= 0 && json_get(v->args, "follow"))
+                return v->records->lease.is_followed ? activation_leave(j, v, err) : 0;
         if (r >= 0 && !json_get(v->args, "only_lease"))
                 r = activation_set_mode(j, v, NULL, err);
         return r < 0 || json_get(v->args, "snapshot") ? r : activation_leave(j, v, err);

@@ -66,6 +66,7 @@ bool lease_leave(Lease *l, const char *node)
                 (void) memcpy(l->client, l->partner_client, sizeof(l->client));
                 (void) memcpy(l->boot, l->partner_boot, sizeof(l->boot));
                 l->pid = 0;
+                l->is_followed = false;
         }
         l->partner[0] = l->partner_client[0] = l->partner_boot[0] = '\0';
         l->is_split = false;
@@ -143,7 +144,8 @@ bool lease_set_boot(Lease *l, const char *node, const char *boot)
 
 bool lease_has_lapsed(const Lease *l, const char *boot)
 {
-        return lease_is_held(l) && !lease_is_shared(l) && l->boot[0] && boot && *boot && !str_eq(l->boot, boot);
+        return lease_is_held(l) && !lease_is_shared(l) &&
+               (l->is_followed || (l->boot[0] && boot && *boot && !str_eq(l->boot, boot)));
 }
 
 int lease_refuse(const Lease *l, struct storaged_error *err)
@@ -243,6 +245,7 @@ static int lease_from_json(json_object *o, Lease *ret)
         if (r < 0)
                 return r;
         l.pid = (uint32_t) json_get_uint(o, "pid", 0);
+        l.is_followed = json_get_bool(o, "followed", false);
         l.since = json_get_uint(o, "since", 0);
         l.generation = json_get_uint(o, "generation", 0);
         l.is_split = lease_is_shared(&l) && json_get_bool(o, "split", false);
@@ -337,6 +340,8 @@ static int write_file(const char *path, const char *id, const Lease *l, const Fe
                 r = json_add_string(o, "started", l->started);
         if (r >= 0)
                 r = json_add_text(o, "boot", l->boot) ?: json_add_text(o, "partner_boot", l->partner_boot);
+        if (r >= 0 && l->is_followed)
+                r = json_add_bool01(o, "followed", true);
         if (r >= 0 && l->is_split)
                 r = json_add_bool01(o, "split", true);
         return r < 0 ? r : alias_write(path, ALIAS_BY_NAME, id, o, fence);

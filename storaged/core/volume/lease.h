@@ -35,6 +35,8 @@ typedef struct Lease {
         uint64_t generation;             /* new for each owner that did not get it by a migration */
         uint32_t pid;                    /* the process on `node` that activated it last; or 0 */
         char started[LEASE_STARTED_MAX]; /* tells that process from a later one (host/guest-process.h) */
+        bool is_followed; /* nobody has asked for it: storaged has found a guest on the volume, and it ends with that
+                             guest */
         bool is_split;    /* no migration: an earlier release gave node and partner a lease each, under two ids */
         bool is_unsynced; /* one of its files is missing, or of another generation (alias.h) */
 } Lease;
@@ -72,7 +74,8 @@ bool lease_set_client(Lease *l, const char *node, const char *client);
 bool lease_set_process(Lease *l, const char *node, uint32_t pid, const char *started);
 /* True: it changed. */
 bool lease_set_boot(Lease *l, const char *node, const char *boot);
-/* Whether its only holder, which is now in that boot, has rebooted since it activated the volume. NULL: not known. */
+/* Whether its only holder, now in that boot (or NULL), needs it only while a guest runs: it has rebooted, or
+ * `is_followed`. */
 bool lease_has_lapsed(const Lease *l, const char *boot);
 /* Returns -EBUSY; `err` says who holds it and since when. */
 int lease_refuse(const Lease *l, struct storaged_error *err);

@@ -10,8 +10,8 @@ enum volume_op {
         VOLUME_FREE,       /* args: delay? → UPID or null */
         VOLUME_RESIZE,     /* args: size (bytes) */
         VOLUME_PATH,       /* args: snapshot? → {"path"} */
-        VOLUME_ACTIVATE,   /* args: snapshot?, mode?, force?, dead_nodes? */
-        VOLUME_DEACTIVATE, /* args: snapshot?, only_lease? (the volume stays active) */
+        VOLUME_ACTIVATE,   /* args: snapshot?, mode?, force?, dead_nodes?, follow? (only a lease; lease.h) */
+        VOLUME_DEACTIVATE, /* args: snapshot?, only_lease? (the volume stays active), follow? */
         VOLUME_HOLDERS,    /* → the lease's holders, then the plugin's */
         VOLUME_SNAPSHOT,
         VOLUME_ROLLBACK,

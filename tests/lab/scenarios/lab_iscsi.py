@@ -128,7 +128,10 @@ class Tgt(IscsiCase):
     def lun_of_several_storages(self):
         """The guest's device has a name in each."""
         def located():
-            return [self.sh(f"pvesh get /nodes/localhost/guests/locate --file {path} --output-format json").strip().strip('"')
+            ask = "import json, socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.send(sys.stdin.buffer.read()); " \
+                  "print(json.loads(s.makefile().readlines()[-1])[sys.argv[2]])"
+            return [self.sh(f"printf 'GET /api2/json/nodes/localhost/guests/locate?file={path} HTTP/1.0\\r\\n\\r\\n' | "
+                            f"python3 -c '{ask}' /run/storaged/api.sock data").strip()
                     for path in (san.device(1), f"/dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}")]
 
         self.sh(f"pvesm add iscsi too --portal {A} --target {san.TARGET} --force; pvesm add multipath twin --content images")

@@ -523,6 +523,19 @@ class Cluster(Refusals, ClusterTest):
         record.write_text(json.dumps({**json.loads(record.read_text()), "boot": "an-earlier-one"}))
         self.all_refused(self.n1, [("free", self.n1.alloc("pool", 104))], "can't list the guests of node n3")
 
+    def test_leases_follow_a_guest_without_a_hook(self):
+        def holders():
+            return [r["node"] for r in self.n1.get(self.n1.at("pool", "/holders"), volume=self.volid) if r["what"] == "lease"]
+        guest = QemuGuest(self, self.n2, "web", [self.path])
+        wait_until(lambda: holders() == ["n2"], "it has its lease", 90)
+        self.all_refused(self.n1, [("activate", self.volid), ("free", self.volid)], "n2")
+        guest.kill()
+        self.n1.pvesm("snapshot", self.volid, "at-once")
+        guest = QemuGuest(self, self.n2, "web", [self.path])
+        wait_until(lambda: holders() == ["n2"], "it has its lease again", 90)
+        guest.kill()
+        wait_until(lambda: holders() == [], "the lease ends with it", 30)
+
     def test_a_lease_from_an_earlier_boot_stays_only_for_saved_memory(self):
         other = self.n1.alloc("pool", 101)
         for volume in self.volid, other:
