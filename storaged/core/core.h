@@ -103,6 +103,7 @@ struct Core {
         struct GuestAgents *agents;                 /* core/guest/agent.h; NULL until the first call */
         struct GuestCache *guests;                  /* core/guest/inventory.h; NULL until the first call */
         sd_event_source *definitions_watch;         /* core/guest/definitions.c */
+        json_object *published_domains;             /* core/guest/published-domain.c */
         struct Follower *follower;                  /* core/guest/follow.h; NULL without libvirt */
         struct RunningPublisher *running_publisher; /* core/guest/publish-running.h */
         uint64_t resume_looked_usec;                /* core/guest/resume.h */

@@ -31,6 +31,7 @@
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
 #include "core/guest/publish-running.h"
+#include "core/guest/published-domain.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/can-fence.h"
 #include "core/ha/failover/disks.h"
@@ -709,6 +710,7 @@ Core *daemon_free(Core *c)
         ha_agent_end(c);
         c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
         follow_end(c);
+        publish_domains_end(c);
         publish_running_end(c);
         thin_end_watch(c);
         guest_agents_end(c);

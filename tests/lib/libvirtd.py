@@ -77,6 +77,8 @@ class Libvirtd:
             with open(os.path.join(self.top, name), "a", encoding="utf-8") as f:
                 f.write(lines)
         os.symlink(self.top + "/run/libvirt/qemu", root + "/run/libvirt/qemu")
+        if not os.path.lexists(root + "/var/lib/libvirt"):
+            os.symlink(self.top + "/lib/libvirt", root + "/var/lib/libvirt")
         os.symlink(f"{REPO}/hooks/libvirt/qemu", root + "/etc/libvirt/hooks/qemu.d/storaged")
 
     def start(self):

@@ -11,6 +11,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/ha-volumes.h"
 #include "core/guest/places.h"
+#include "core/guest/published-domain.h"
 #include "core/job/record.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
@@ -151,6 +152,14 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 r = keep_layers(rows, json_get(old, "guests")) < 0 ? error_oom(err) : 0;
                 duty_want(c, &definitions_duty, SILENCE_USEC);
         }
+        JSON_EACH (row, json_get(old, "guests")) {
+                const char *uuid = json_get_string(row, "uuid");
+
+                if (r >= 0 && uuid && !json_find_row(rows, "uuid", uuid))
+                        r = job_domain_withdraw(j, uuid, err);
+        }
+        if (r >= 0 && json_count_rows(rows) > 0)
+                duty_want(c, &publish_domains_duty, 0);
         if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
                 return r;
         if (json_count_rows(rows) > 0)

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
 #include "wire/json-struct.h"
@@ -39,6 +40,34 @@ FsSeen domain_look(const Core *c, const char *top, const char *name)
         if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
                 (void) fs_look(path, &seen);
         return seen;
+}
+
+FsSeen domain_look_all(const Core *c, const char *name)
+{
+        static const char *const folders[] = { "snapshot", "checkpoint" };
+        FsSeen all = domain_look(c, "etc", name);
+
+        for (size_t i = 0; all.inode != 0 && i < ELEMENTSOF(folders); i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen = { 0 };
+
+                if (str_printf(&path, "%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folders[i], name) >= 0)
+                        (void) fs_look(path, &seen);
+                all.mtime_ns += seen.mtime_ns;
+        }
+        return all;
+}
+
+int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "%s/%s/libvirt/qemu", c->paths.root, top) ?: fs_list_dir(dir, &files);
+
+        VEC_EACH (file, &files)
+                if (r >= 0 && str_ends_with(*file, ".xml"))
+                        r = strlist_add(ret, *file, strlen(*file) - strlen(".xml"));
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't list /%s/libvirt/qemu: %s", top, strerror(-r)) : 0;
 }
 
 bool domain_has_hook(const Core *c)

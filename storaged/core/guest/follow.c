@@ -164,7 +164,6 @@ static int on_status(sd_event_source *source, const struct inotify_event *event,
 /* The directory may have been replaced, so the watch is renewed. */
 static int list_names(Core *c, StrList *ret)
 {
-        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
         sd_event_source *watch = NULL;
         int r = str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root);
@@ -175,11 +174,7 @@ static int list_names(Core *c, StrList *ret)
                 return r == -ENOENT ? 0 : r;
         (void) sd_event_source_disable_unref(c->follower->watch);
         c->follower->watch = watch;
-        r = fs_list_dir(dir, &files);
-        VEC_EACH (file, &files)
-                if (r >= 0 && str_ends_with(*file, ".xml"))
-                        r = strlist_add(ret, *file, strlen(*file) - strlen(".xml"));
-        return r;
+        return domain_list_names(c, "run", ret, NULL);
 }
 
 static int update_guests(Core *c)

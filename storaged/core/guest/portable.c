@@ -8,6 +8,7 @@
 #include <ctype.h>
 
 #include "core/guest/places.h"
+#include "core/guest/published-domain.h"
 #include "core/guest/switch.h"
 #include "core/guest/volumes.h"
 #include "core/ha/store/store.h"
@@ -136,10 +137,13 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
                 return r;
         if (str_eq(copy, agreed)) {
                 r = job_domain_get(j, name, &domain, err);
-                if (r < 0 ? r != -ESRCH : domain.is_persistent)
+                if (r < 0 && r != -ESRCH)
                         return r;
         }
-        return job_domain_define(j, copy, err) ?: record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+        r = domain.is_persistent ? 0 : job_domain_define(j, copy, err);
+        if (r >= 0)
+                r = job_domain_restore_history(j, name, copy, err);
+        return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
 }
 
 static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -157,8 +161,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         /* The profile first: the proofs must cover every storage that the copy names. */
-        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err)
-                                                       ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err) ?: job_domain_publish(j, name, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
         if (r < 0 || str_eq(agreed, p.domain.xml))
                 return r;
         return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);

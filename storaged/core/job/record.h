@@ -29,6 +29,7 @@ enum record_kind {
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_DEFINITIONS,
+        RECORD_DOMAIN,
         RECORD_RUNNING,
         RECORD_SNAPSHOT,
         RECORD_MOVE,

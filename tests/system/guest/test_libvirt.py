@@ -176,7 +176,6 @@ class Libvirt(ClusterTest):
         self.assertIn("guest web (backing file of vdb)", n1.d.pvesm("free", base, check=False).err)
         self.assertIn("its saved state refers", n1.d.pvesm("rename", self.volid, "--vmid", "300", check=False).err)
         self.libvirtds[n1].kill()
-        os.symlink(f"{self.libvirtds[n1].top}/lib/libvirt", f"{n1.root}/var/lib/libvirt")
         self.assertIn("guest web (vda)", n1.d.pvesm("free", self.volid, check=False).err)
 
     def test_saved_memory_keeps_its_disk(self):

@@ -35,9 +35,53 @@ class Libvirt(LibvirtCase):
         d = self.witness().d
         return [r["node"] for r in d.get(d.at(self.volid.split(":")[0], "/holders"), volume=self.volid) if r["what"] == "lease"]
 
+    def use_qcow2(self):
+        self.volid = self.n1.d.alloc("shared", 100, size="1M", format="qcow2")
+        self.disk = self.n1.d.path(self.volid)
+        xml = Path(self.tmp, "web.xml")
+        self.n1.virsh("undefine", "web")
+        xml.write_text(xml.read_text().replace("type='raw' cache", "type='qcow2' cache").replace("vm-100-disk-0.raw", Path(self.disk).name))
+        self.n1.virsh("define", xml)
+
     def add_storage(self, name):
         Path(self.tmp, name).mkdir()
         self.n1.d.post("/storage", type="dir", storage=name, path=os.path.join(self.tmp, name), shared=1, content="images")
+
+    def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
+        self.use_qcow2()
+        self.n1.virsh("snapshot-create-as", "web", "first")
+        self.n1.virsh("snapshot-create-as", "web", "second")
+        self.n1.virsh("snapshot-current", "web", "first")
+        record = Path(self.n2.pve, "priv/storaged/domains", self.n1.virsh("domuuid", "web").out.strip() + ".json")
+        self.wait(record.exists, "a guest without HA is published, too")
+        self.add()
+        self.ha("relocate", "vm:web", "n3")
+        self.wait_only_on(self.n3)
+        self.assertEqual(self.n3.virsh("snapshot-list", "web", "--name").out.split(), ["first", "second"])
+        self.assertEqual(self.n3.virsh("snapshot-current", "web", "--name").out.strip(), "first")
+        self.ha("set", "vm:web", "--state", "stopped")
+        self.wait_stopped()
+        self.ha("remove", "vm:web")
+        self.n3.virsh("undefine", "web", "--snapshots-metadata")
+        self.wait(lambda: not record.exists(), "the copy goes with the definition")
+
+    def test_a_failover_does_not_boot_the_disk_below_an_unpublished_overlay(self):
+        self.add()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        published = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").stat().st_mtime
+        self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        overlay = Path(self.disk).with_suffix(".nightly")
+        self.wait(lambda: overlay.stat().st_mtime > published + 2, "the guest writes to its overlay")
+        self.n1.d.kill = lambda: None
+        self.n1.lose_power()
+        self.wait(lambda: overlay.name in self.ha("status").out, "HA names the overlay")
+        self.assertEqual(self.running("web"), [])
+        heir, = (n for n in (self.n2, self.n3) if n.has("web"))
+        xml = Path(self.tmp, "edited.xml")
+        xml.write_text(heir.virsh("dumpxml", "web").out.replace(self.disk, str(overlay)).replace("type='raw' cache", "type='qcow2' cache"))
+        heir.virsh("define", xml)
+        self.wait(lambda: self.running("web") == [heir], "it runs on the overlay")
 
     def test_a_guest_fails_over_as_it_was_last_edited_and_moved_and_its_old_node_drops_it(self):
         self.n1.virsh("autostart", "web")

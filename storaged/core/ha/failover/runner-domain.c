@@ -10,7 +10,7 @@
 
 FsSeen ha_domain_look(const Core *c, const char *name)
 {
-        return domain_look(c, "etc", name);
+        return domain_look_all(c, name);
 }
 
 FsSeen ha_domain_look_live(const Core *c, const char *name)

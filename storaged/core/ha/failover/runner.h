@@ -47,7 +47,7 @@ extern const HaRunner ha_domain_runner, ha_unit_runner;
 /* Replaces *g, which is zeroed or was set before. 0 or -ENOMEM. */
 int ha_guest_set(HaGuest *g, const HaSection *resource);
 void ha_guest_deinit(HaGuest *g);
-/* The state of the file in which libvirt keeps the domain's definition; all 0 if there is none. */
+/* The state of the files in which libvirt keeps the domain; all 0 if there is none. */
 FsSeen ha_domain_look(const Core *c, const char *name);
 /* The same of the status file of a running domain, which also has its hot-plugged disks. */
 FsSeen ha_domain_look_live(const Core *c, const char *name);

@@ -4,6 +4,7 @@
 #include "helpers/guest/libvirt/disk-xml.h"
 
 DEFINE_CLEANUP(virDomain *, virDomainFree)
+DEFINE_CLEANUP(virDomainSnapshot *, virDomainSnapshotFree)
 
 /* Reports libvirt's last error. -ESRCH: there is no such domain. */
 int domain_fail(const char *action, struct storaged_error *err);

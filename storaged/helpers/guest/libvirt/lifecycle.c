@@ -5,7 +5,7 @@
 #include <libvirt/virterror.h>
 
 #include "base/macro.h"
-#include "helpers/guest/libvirt/checkpoints.h"
+#include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
 
 int lifecycle_find(virConnect *connection, json_object *args, virDomain **ret, struct storaged_error *err)
@@ -139,6 +139,10 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
         r = lifecycle_find(connection, args, &domain, err);
         if (str_eq(op, "get") || str_eq(op, "read"))
                 return r < 0 ? r : describe(domain, str_eq(op, "read"), ret, err);
+        if (str_eq(op, "read-all"))
+                return r ?: describe(domain, true, ret, err) ?: snapshots_read(domain, *ret, err) ?: checkpoints_read(domain, *ret, err);
+        if (str_eq(op, "set-history"))
+                return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
         if (str_eq(op, "get-checkpoints"))
                 return r < 0 ? r : checkpoints_read(domain, *ret = json_object_new_object(), err);
         if (str_eq(op, "set-checkpoints"))

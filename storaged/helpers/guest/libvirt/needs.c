@@ -13,8 +13,6 @@
 #include "wire/guest.h"
 #include "wire/json-rows.h"
 
-DEFINE_CLEANUP(virDomainSnapshot *, virDomainSnapshotFree)
-
 static const struct {
         const char *element, *role; /* no role: the user's words, or libvirt's own */
 } elements[] = {

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?}: helpers/guest/libvirt/history.h. */
+#include "core/guest/published-domain.h"
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/guest/definitions.h"
+#include "core/guest/domain.h"
+#include "core/guest/ha-volumes.h"
+#include "core/job/record.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+/* The cluster file system takes 1 MiB for a file and 128 MiB in all, and the leases must always fit. */
+#define RECORD_BYTES_MAX (900u << 10)
+#define CLUSTER_BYTES_MAX (48u << 20)
+#define PERIOD_USEC (60 * USEC_PER_SEC) /* libvirt does not touch the definition for a snapshot or a checkpoint */
+
+/* --- one guest */
+
+static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
+                       struct storaged_error *err)
+{
+        static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
+        int r = job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err);
+        bool fits;
+
+        if (r < 0)
+                return r;
+        fits = strlen(json_text(*ret_domain) ?: "") <= RECORD_BYTES_MAX;
+        if (!fits)
+                log_warning("guest %s has too many snapshots or checkpoints to take them to another node", name);
+        *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
+        if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
+            (fits && json_copy_members(*ret_record, *ret_domain, history) < 0))
+                return error_oom(err);
+        return 0;
+}
+
+static int write_if_changed(Job *j, const char *uuid, json_object *record, json_object *old, struct storaged_error *err)
+{
+        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+}
+
+static bool is_ours(Job *j, json_object *record)
+{
+        return str_eq(json_get_string(record, "node"), job_get_core(j)->node);
+}
+
+int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
+        int r = read_domain(j, name, &domain, &record, err);
+        const char *uuid = json_get_string(domain, "uuid");
+
+        if (r >= 0)
+                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: write_if_changed(j, uuid, record, old, err);
+        if (r != -ENOSPC && r != -EFBIG)
+                return r;
+        log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
+        return 0;
+}
+
+int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
+        AUTO_JSON *record = NULL;
+        int r = job_list_ha_domains(j, &under_ha, err) ?: job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+
+        if (r < 0 || strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
+                return r;
+        return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
+}
+
+/* The guest runs as well without them, so a libvirt that refuses them does not keep it down. */
+int job_domain_restore_history(Job *j, const char *name, const char *xml, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = job_domain_get(j, name, &d, err);
+
+        if (r >= 0 && !d.is_active)
+                r = job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
+        if (r < 0 || !record || is_ours(j, record) || !str_eq(json_get_string(record, "xml"), xml))
+                return r;
+        r = job_domain_call(j, "domain-set-history", name, record, NULL, err);
+        if (r != -EIO)
+                return r;
+        log_warning("%s", err->text);
+        job_log(j, "warning: %s", err->text);
+        return 0;
+}
+
+/* --- all of them. Core.published_domains is {NAME: {"seen", "bytes"}}, so only what has changed is read. */
+
+void publish_domains_end(Core *c)
+{
+        json_object_put(TAKE(c->published_domains));
+}
+
+typedef struct Round {
+        json_object *before, *after;
+        StrList under_ha;
+        bool has_read_ha;
+        uint64_t bytes; /* of this node's records */
+} Round;
+
+static void round_deinit(Round *round)
+{
+        json_object_put(round->before);
+        json_object_put(round->after);
+        strlist_deinit(&round->under_ha);
+}
+
+static uint64_t get_share(const Core *c)
+{
+        size_t n = 0;
+
+        (void) membership_get_members(c->members, &n);
+        return CLUSTER_BYTES_MAX / (n ?: 1);
+}
+
+/* Returns the size of the record, or 0 if it is not this node's. */
+static int publish_changed(Job *j, Round *round, const char *name, struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
+        int r = read_domain(j, name, &domain, &record, err), bytes = r < 0 ? 0 : (int) strlen(json_text(record) ?: "");
+        const char *uuid = json_get_string(domain, "uuid");
+
+        if (r >= 0 && !round->has_read_ha)
+                round->has_read_ha = (r = job_list_ha_domains(j, &round->under_ha, err)) >= 0;
+        if (r < 0 || strlist_has(&round->under_ha, uuid))
+                return r == -ESRCH ? 0 : r;
+        r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+        /* Many nodes may define a guest. One that only finds it at its start leaves the record alone. */
+        if (r < 0 || (old && !is_ours(j, old) && !round->before && !json_get_bool(domain, "active", false)))
+                return r;
+        if (round->bytes + (uint64_t) bytes > get_share(job_get_core(j))) {
+                log_warning("the cluster has no room for a copy of the definition of guest %s", name);
+                return is_ours(j, old) ? job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err) : 0;
+        }
+        return write_if_changed(j, uuid, record, old, err) ?: bytes;
+}
+
+static int publish_one(Job *j, Round *round, const char *name, struct storaged_error *err)
+{
+        const FsSeen seen = domain_look_all(job_get_core(j), name);
+        json_object *known = json_get(round->before, name), *row;
+        int bytes = (int) json_get_int(known, "bytes", 0);
+
+        if (json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode) {
+                bytes = publish_changed(j, round, name, err);
+                if (round->before) /* a snapshot may need volumes of its own */
+                        duty_want(job_get_core(j), &definitions_duty, 0);
+        }
+        if (bytes < 0)
+                return bytes;
+        round->bytes += (uint64_t) bytes;
+        row = json_ensure(round->after, name, json_object_new_object);
+        return json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_int(row, "bytes", bytes) < 0
+                       ? error_oom(err)
+                       : 0;
+}
+
+static int publish_all(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(round_deinit) Round round = { json_object_get(c->published_domains), json_object_new_object() };
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
+
+        (void) data;
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = publish_one(j, &round, names.items[i], err);
+        if (r < 0)
+                return r;
+        json_object_put(c->published_domains);
+        c->published_domains = TAKE(round.after);
+        if (names.n > 0)
+                duty_want(c, &publish_domains_duty, PERIOD_USEC);
+        return 0;
+}
+
+/* definitions.c wants it whenever a definition has changed. */
+const Duty publish_domains_duty = {
+        .name = "publish",
+        .id = "domains",
+        .run = publish_all,
+        .is_paced = true,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 300 * USEC_PER_SEC,
+        .failure = "can't publish the definitions of libvirt's guests",
+};

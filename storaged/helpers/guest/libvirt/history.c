@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/history.h"
+
+#include "base/macro.h"
+#include "wire/json-rows.h"
+
+DEFINE_CLEANUP(virDomainCheckpoint *, virDomainCheckpointFree)
+
+int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        AUTO(freep) virDomainCheckpoint **all = NULL;
+        int n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
+        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
+                AUTO(freep) char *xml = NULL;
+
+                if (r < 0)
+                        continue;
+                xml = virDomainCheckpointGetXMLDesc(checkpoint, VIR_DOMAIN_CHECKPOINT_XML_NO_DOMAIN);
+                r = xml ? json_push_unique(json_ensure(o, "checkpoints", json_object_new_array), xml)
+                        : domain_fail("list the checkpoints", err);
+        }
+        return r;
+}
+
+static int forget_checkpoints(virDomain *domain, struct storaged_error *err)
+{
+        const unsigned flags = VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY | VIR_DOMAIN_CHECKPOINT_DELETE_CHILDREN;
+        AUTO(freep) virDomainCheckpoint **roots = NULL;
+        int n = virDomainListAllCheckpoints(domain, &roots, VIR_DOMAIN_CHECKPOINT_LIST_ROOTS);
+        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainCheckpointFreep) virDomainCheckpoint *root = roots[i];
+
+                if (r >= 0 && virDomainCheckpointDelete(root, flags) < 0)
+                        r = domain_fail("store the checkpoints", err);
+        }
+        return r;
+}
+
+int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err)
+{
+        int r = forget_checkpoints(domain, err);
+
+        if (r < 0)
+                return r;
+        JSON_EACH (xml, checkpoints) {
+                AUTO(virDomainCheckpointFreep)
+                virDomainCheckpoint *checkpoint = virDomainCheckpointCreateXML(domain, json_object_get_string(xml),
+                                                                               VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE);
+
+                if (!checkpoint)
+                        return domain_fail("store the checkpoints", err);
+        }
+        return 0;
+}
+
+/* --- snapshots */
+
+int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        AUTO(freep) virDomainSnapshot **all = NULL;
+        int n = virDomainListAllSnapshots(domain, &all, VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
+        int r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainSnapshotFreep) virDomainSnapshot *snapshot = all[i];
+                AUTO(freep) char *xml = NULL;
+
+                if (r < 0)
+                        continue;
+                xml = virDomainSnapshotGetXMLDesc(snapshot, VIR_DOMAIN_SNAPSHOT_XML_SECURE);
+                r = xml ? json_push_unique(json_ensure(o, "snapshots", json_object_new_array), xml)
+                        : domain_fail("read a snapshot", err);
+                if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
+                        r = json_add_int(o, "current", i);
+        }
+        return r;
+}
+
+static int forget_snapshots(virDomain *domain, struct storaged_error *err)
+{
+        const unsigned flags = VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY | VIR_DOMAIN_SNAPSHOT_DELETE_CHILDREN;
+        AUTO(freep) virDomainSnapshot **roots = NULL;
+        int n = virDomainListAllSnapshots(domain, &roots, VIR_DOMAIN_SNAPSHOT_LIST_ROOTS);
+        int r = n < 0 ? domain_fail("list the snapshots", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainSnapshotFreep) virDomainSnapshot *root = roots[i];
+
+                if (r >= 0 && virDomainSnapshotDelete(root, flags) < 0)
+                        r = domain_fail("store the snapshots", err);
+        }
+        return r;
+}
+
+int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        int r = forget_snapshots(domain, err);
+
+        if (r < 0)
+                return r;
+        JSON_EACH (xml, json_get(o, "snapshots")) {
+                const bool is_current = json_get_int(o, "current", -1) == (int64_t) xml_i;
+                AUTO(virDomainSnapshotFreep)
+                virDomainSnapshot *snapshot = virDomainSnapshotCreateXML(
+                        domain, json_object_get_string(xml),
+                        VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE | (is_current ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT : 0));
+
+                if (!snapshot)
+                        return domain_fail("store the snapshots", err);
+        }
+        return 0;
+}

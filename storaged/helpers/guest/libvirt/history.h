@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * libvirt keeps the records of a guest's snapshots and of its backups' checkpoints on its node, and their data in the
+ * disks. A guest that moves needs both: a snapshot without its record is lost, and a dirty bitmap can be neither used
+ * nor replaced.
+ */
+#include "helpers/guest/libvirt/domain.h"
+
+/* Adds "checkpoints" to `o`, if there are any: their XML, parents first. */
+int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *err);
+/* Replaces libvirt's records with `checkpoints`, which may be NULL. It does not touch the bitmaps. */
+int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err);
+
+/* The same for "snapshots", with the index of the "current" one. */
+int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);
+int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
