@@ -4,11 +4,14 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 #define OWN_TIMEOUT_USEC (80 * USEC_PER_SEC)
@@ -116,6 +119,29 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                 if (str_printf(&dir, "%s/%.*s", place->dir, (int) strcspn(name, "/"), name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
                 return read_directory(j, &places, place->storage, dir, OTHER_TIMEOUT_USEC, v, err);
+        }
+        return 0;
+}
+
+int job_check_no_newer_overlay(Job *j, const Guest *g, uint64_t known_s, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (disk, g) {
+                AUTO_JSON *args = NULL, *answer = NULL;
+                int r;
+
+                if (!need_is_drive(disk) || !need_is_unshared(disk) || !path_is_local(disk->path) ||
+                    path_is_device(disk->path))
+                        continue;
+                args = json_with(TEXTS("path", disk->path), "after", json_object_new_uint64(known_s));
+                r = args ? job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, &answer, err) : error_oom(err);
+                if (r < 0)
+                        return r;
+                if (json_get(answer, "overlay"))
+                        return error_set(
+                                err, -ESTALE,
+                                "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
+                                "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
+                                json_get_string(answer, "overlay"), disk->slot, job_get_core(j)->node);
         }
         return 0;
 }

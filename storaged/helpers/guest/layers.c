@@ -232,3 +232,35 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
 
         return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
 }
+
+static uint64_t get_mtime_ns(const char *path)
+{
+        struct statx st;
+
+        if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_MTIME, &st) < 0)
+                return 0;
+        return (uint64_t) st.stx_mtime.tv_sec * 1000000000 + st.stx_mtime.tv_nsec;
+}
+
+int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep)
+        char *real = realpath(image, NULL),
+             *dir = real ? strndup(real, (size_t) (strrchr(real, '/') - real)) : NULL;
+        AUTO_JSON *rows = json_object_new_array();
+        int r = !rows ? -ENOMEM
+                : dir ? add_tree(dir, SUBDIRECTORIES_MAX, rows)
+                      : 0; /* the start reports a missing image */
+
+        if (r < 0)
+                return error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r));
+        *ret = json_object_new_object();
+        JSON_EACH (row, rows) {
+                AUTO(freep) char *base = realpath(json_get_string(row, "path"), NULL);
+                uint64_t written_ns = str_eq(base, real) ? get_mtime_ns(json_get_string(row, "key")) : 0;
+
+                if (written_ns / 1000000000 > after_s && written_ns >= get_mtime_ns(real))
+                        return json_add_string(*ret, "overlay", json_get_string(row, "key"));
+        }
+        return 0;
+}

@@ -14,3 +14,6 @@ int layers_find(json_object *places, json_object *disks, json_object **ret);
  * built on: [{"key": the image's path, "role", "path"}]. The storage's own snapshots and linked clones are left out.
  */
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);
+
+/* {"overlay"?}: an image beside this one that is built on it, and was written after it and after that second. */
+int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err);

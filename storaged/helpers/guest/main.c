@@ -153,6 +153,9 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return compare_places(args, ret);
         if (str_eq(op, "layers"))
                 return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
+        if (str_eq(op, "newer-overlay"))
+                return layers_find_newer(json_get_string(args, "path") ?: "", json_get_uint(args, "after", 0), ret,
+                                         err);
         if (str_eq(op, "overlays"))
                 return layers_find_overlays(json_get_string(args, "dir") ?: "", ret, err);
         return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);

@@ -314,6 +314,14 @@ static bool is_image_locked(const struct storaged_error *why)
                strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
 }
 
+static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
+{
+        enum ha_disks_place place = HA_DISKS_FREE;
+        int n = r->guest.runner->check_recovery ? job_ha_disks_locate(j, volumes, &place, err) : 0;
+
+        return n < 0 || place != HA_DISKS_ELSEWHERE ? n : r->guest.runner->check_recovery(j, &r->guest, err);
+}
+
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
@@ -321,8 +329,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return HA_OUTCOME_FAILED;
-        if (job_ha_disks_take(j, &volumes, &active, why) < 0 || job_ha_disks_check_unlocked(j, &volumes, why) < 0 ||
-            job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+        if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
+            job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
         /* It starts without these, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)

@@ -3,10 +3,13 @@
  */
 #include "core/ha/failover/runner.h"
 
+#include "base/clock.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
+#include "core/guest/overlays.h"
 #include "core/guest/portable.h"
 #include "core/guest/volumes.h"
+#include "core/job/record.h"
 
 FsSeen ha_domain_look(const Core *c, const char *name)
 {
@@ -92,6 +95,30 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
+typedef struct Published {
+        const char *id;
+        FsSeen seen;
+} Published;
+
+static int look_at_copy(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *path = NULL;
+        Published *p = data;
+        int r = record_name(p->id, &name) ?: record_path(&c->paths, RECORD_HA_DEFINITION, name, &path) ?: fs_look(path, &p->seen);
+
+        return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
+}
+
+/* Its last node may have failed to publish a snapshot, for example because storaged was down there. */
+static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        Published copy = { g->id };
+        int r = job_aside(j, look_at_copy, &copy, err) ?: job_portable_read(j, g->name, &p, err);
+
+        return r < 0 ? r : job_check_no_newer_overlay(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, err);
+}
+
 static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
 {
         (void) active; /* libvirt's hook activates them all */
@@ -123,6 +150,7 @@ const HaRunner ha_domain_runner = {
         .adopt = adopt,
         .list_volumes = list_volumes,
         .sync = sync_definition,
+        .check_recovery = check_recovery,
         .start = start,
         .shut_down = shut_down,
         .kill = destroy,

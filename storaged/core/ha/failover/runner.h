@@ -32,6 +32,8 @@ struct HaRunner {
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
         /* Makes this node and the cluster agree on its definition and profile. `is_guarded` is its record's. */
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
+        /* Before its volumes are taken from another node: fails if it would lose writes. May be NULL. */
+        int (*check_recovery)(Job *j, const HaGuest *g, struct storaged_error *err);
         /* `active`: the volumes that a takeover has just activated. */
         int (*start)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */
