@@ -17,6 +17,7 @@
 #define ARRIVAL_USEC (20 * USEC_PER_SEC)
 #define MULTIPATH_MS 5000
 #define POLL_MS 200
+#define TGT_DEFAULT_WWID "-360000000000000000e"
 #define SECTOR 512u
 #define RELINK_USEC (5 * USEC_PER_SEC)
 #define LINK_WAIT_USEC (500 * USEC_PER_MSEC)
@@ -164,6 +165,52 @@ static void wait_for_volume(const Target *t, STORAGED_VOL)
 
 /* --- links */
 
+typedef struct Paths {
+        const Disks *all;
+        const char *volname;
+} Paths;
+
+/* 1 unless the target has this device for the volume. */
+static int is_foreign(void *userdata, int dir, const char *name, uint64_t inode)
+{
+        const Paths *own = userdata;
+
+        (void) dir, (void) inode;
+        VEC_EACH (d, own->all)
+                if (str_eq(d->volname, own->volname) && (str_eq(d->path, name) || str_eq(d->block, name)))
+                        return 0;
+        return 1;
+}
+
+/*
+ * udev and multipathd take two LUNs with one WWID for the same. An array may well offer a LUN through several targets,
+ * so a device of another target counts against the link only if its size differs, or if the WWID is one of tgt's
+ * defaults.
+ */
+static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
+{
+        AUTO(sessions_deinit) Sessions sessions = { 0 };
+        AUTO(disks_deinit) Disks all = { 0 };
+        AUTO(freep) char *real = realpath(d->link, NULL);
+        const char *name = real ? strrchr(real, '/') + 1 : d->block;
+        const bool is_default = strstr(d->volname, TGT_DEFAULT_WWID);
+        Paths own = { &all, d->volname };
+        char path[PATH_MAX];
+        int r;
+
+        (void) snprintf(path, sizeof(path), "block/%s/size", name);
+        if (!is_default && sysfs_number(t->sys, path, d->bytes / SECTOR) * SECTOR == d->bytes)
+                return 0;
+        r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, &all, err);
+        (void) snprintf(path, sizeof(path), "block/%s/slaves", name);
+        if (r < 0 || !(is_foreign(&own, -1, name, 0) || (is_default && sysfs_each(t->sys, path, is_foreign, &own) > 0)))
+                return r;
+        return error_set(err, -EBUSY,
+                         "storage '%s': a LUN of another target has the same WWID as %s, so %s may lead to the wrong "
+                         "data: give one of them another id on its server",
+                         t->storage, d->volname, d->link);
+}
+
 int luns_make_link(const Target *t, const Disk *d)
 {
         char path[PATH_MAX], temporary[PATH_MAX], old[sizeof(d->link)] = "";
@@ -193,7 +240,8 @@ static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 
         (void) unused;
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
-                if (disk_has_map(&disks.items[i]) || !is_linked_to_map(t, &disks.items[i]))
+                if ((disk_has_map(&disks.items[i]) || !is_linked_to_map(t, &disks.items[i])) &&
+                    check_link(t, &disks.items[i], NULL) >= 0)
                         (void) luns_make_link(t, &disks.items[i]); /* luns_activate() reports a failure */
         return r;
 }
@@ -344,7 +392,7 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
 
         (void) mode;
         wait_for_volume(self, vol);
-        r = r ?: find_volume(self, vol, &d, err);
+        r = r ?: find_volume(self, vol, &d, err) ?: check_link(self, &d, err);
         if (r < 0)
                 return r;
         if (access(d.link, F_OK) < 0)
@@ -371,7 +419,7 @@ int luns_export(void *self, STORAGED_VOL, const char *stream_format, const char 
 
         if (snap || with_snapshots || !str_eq(stream_format, "raw+size"))
                 return error_set(err, -EINVAL, "storage '%s' exports only raw+size, without snapshots", t->storage);
-        r = find_volume(t, vol, &d, err);
+        r = find_volume(t, vol, &d, err) ?: check_link(t, &d, err);
         if (r < 0)
                 return r;
         disk.fd = device = open(d.link, O_RDONLY | O_CLOEXEC);

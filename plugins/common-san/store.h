@@ -19,14 +19,15 @@ int san_store_scan(const struct storaged_host *host, const struct storaged_confi
 int san_store_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
                   storaged_json_fn fn, void *userdata, STORAGED_ERR);
 
-#define SAN_STORE_TRAITS(type)                                                               \
-        { .size = sizeof(struct storaged_traits),                                            \
-          .flags = STORAGED_TRAIT_HOST_STREAMS,                                              \
-          .location = "/dev/storaged/" type "/{storage}",                                    \
-          .source = "target",                                                                \
-          .revoke_remedy = "remove that node's initiator name from the target on the array", \
-          .health_remedy =                                                                   \
-                  "check the network and the array's port; to do without a portal, name the others in 'portals'" }
+#define SAN_STORE_TRAITS(type, ...)                                                                               \
+        { .size = sizeof(struct storaged_traits),                                                                 \
+          .flags = STORAGED_TRAIT_HOST_STREAMS,                                                                   \
+          .location = "/dev/storaged/" type "/{storage}",                                                         \
+          .source = "target",                                                                                     \
+          .revoke_remedy = "remove that node's initiator name from the target on the array",                      \
+          .health_remedy =                                                                                        \
+                  "check the network and the array's port; to do without a portal, name the others in 'portals'", \
+          __VA_ARGS__ }
 
 #define SAN_STORE_PROPERTIES                                                             \
         { .name = "portals",                                                             \

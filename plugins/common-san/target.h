@@ -31,7 +31,7 @@ typedef struct Disk {
         char volname[256];
         char path[32];  /* its own device */
         char block[32]; /* the device to use: its multipath map, if it has one */
-        char link[320]; /* udev's link to that, which can never lead to another LUN */
+        char link[320]; /* udev's link to that; it follows the WWID */
         uint64_t bytes;
 } Disk;
 

@@ -95,7 +95,7 @@ static const struct storaged_field form[] = {
         { 0 },
 };
 
-static const struct storaged_traits traits = SAN_STORE_TRAITS("iscsi");
+static const struct storaged_traits traits = SAN_STORE_TRAITS("iscsi", .qemu_location = "iscsi:{target}");
 
 static struct storaged_plugin iscsi_plugin = {
         .name = "iscsi",

@@ -5,6 +5,7 @@
  */
 #include "helpers/guest/place.h"
 
+#include <glob.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -162,6 +163,41 @@ static int find_links(json_object *places, dev_t device, StrList *ret)
         return 0;
 }
 
+/* The links of that LUN in each of the kernel's sessions to the target. */
+static int find_lun_links(json_object *places, const char *target, const char *lun, StrList *ret)
+{
+        AUTO(globfree) glob_t devices = { 0 };
+        char pattern[128];
+        int r = 0;
+
+        (void) snprintf(pattern, sizeof(pattern), "/sys/class/iscsi_session/*/device/target*/*:%lu/block/*/dev",
+                        strtoul(lun, NULL, 10));
+        if (glob(pattern, 0, NULL, &devices) == GLOB_NOSPACE)
+                return -ENOMEM;
+        for (size_t i = 0; r >= 0 && ret->n == 0 && i < devices.gl_pathc; i++) {
+                AUTO(freep) char *path = NULL, *name = NULL, *number = NULL;
+                const char *file = devices.gl_pathv[i];
+                unsigned high, low;
+
+                r = str_printf(&path, "%.*s/targetname", (int) (strstr(file, "/device/") - file), file);
+                if (r < 0 || fs_read_file(path, 4096, &name, NULL) < 0 || fs_read_file(file, 64, &number, NULL) < 0)
+                        continue;
+                name[strcspn(name, "\n")] = '\0';
+                if (strcasecmp(name, target) == 0 && sscanf(number, "%u:%u", &high, &low) == 2)
+                        r = find_links(places, makedev(high, low), ret);
+        }
+        return r;
+}
+
+/* QEMU's own client has it as iscsi://PORTAL/TARGET/LUN, and libvirt as iscsi:TARGET/LUN. Any portal will do. */
+static int resolve_iscsi(json_object *places, const char *name, StrList *ret)
+{
+        const char *portal = str_skip(name, "//"), *rest = portal ? str_skip(strchrnul(portal, '/'), "/") ?: "" : name;
+        AUTO(freep) char *target = strndup(rest, strcspn(rest, "/"));
+
+        return target ? find_lun_links(places, target, str_skip(strchrnul(rest, '/'), "/") ?: "0", ret) : -ENOMEM;
+}
+
 /* Appends the names by which storages may know it. Only a device can have several. */
 static int resolve(json_object *places, const char *path, StrList *ret)
 {
@@ -310,6 +346,8 @@ int place_find(json_object *places, const char *name, json_object *volids)
         /* udev's names belong to no storage, so others may offer that LUN, too. */
         if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
                 r = resolve(places, path, &real);
+        else if (r == 0 && path && str_skip(path, "iscsi:"))
+                r = resolve_iscsi(places, str_skip(path, "iscsi:"), &real);
         for (size_t i = 0; r >= 0 && i < real.n; i++)
                 r = collect(places, name, real.items[i], true, volids);
         if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))

@@ -50,7 +50,7 @@ class Tgt(IscsiCase):
         self.start_tgt()
         self.steps(self.refusals, self.one_portal_is_enough, self.outages_under_a_writer, self.new_secret, self.whole_luns,
                    self.lun_of_several_storages, self.removal_waits_for_the_user, self.sessions_of_others, self.contract_suite, self.bound_interfaces,
-                   self.new_secret_without_multipath, self.guest_on_another_path)
+                   self.new_secret_without_multipath, self.guest_on_another_path, self.two_servers_with_one_wwid)
 
     def refusals(self):
         self.refused(f"pvesm scan iscsi {A}", f"{A}:3260 shows no target.*{N1}")
@@ -132,12 +132,12 @@ class Tgt(IscsiCase):
                   "print(json.loads(s.makefile().readlines()[-1])[sys.argv[2]])"
             return [self.sh(f"printf 'GET /api2/json/nodes/localhost/guests/locate?file={path} HTTP/1.0\\r\\n\\r\\n' | "
                             f"python3 -c '{ask}' /run/storaged/api.sock data").strip()
-                    for path in (san.device(1), f"/dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}")]
+                    for path in (san.device(1), f"/dev/disk/by-id/dm-uuid-mpath-{san.wwid(1)}", f"iscsi://{B}/{san.TARGET}/1")]
 
         self.sh(f"pvesm add iscsi too --portal {A} --target {san.TARGET} --force; pvesm add multipath twin --content images")
         for volume in VOLUME, VOLUME.replace("san", "too"), f"twin:{san.wwid(1)}":
             self.sh(f"pvesm activate {volume}")
-            self.assertEqual(located(), [volume] * 2)
+            self.assertEqual(located(), [volume] * 3)
             guest = Counter(self.lab, "either", self.sh(f"pvesm path {volume}"))
             guest.start(1)
             self.refused(f"pvesm deactivate {volume}", "in use")
@@ -151,12 +151,12 @@ class Tgt(IscsiCase):
         self.refused(f"pvesm move {volume} files --vmid 702", "set its content to images")
         guest.end(1)
         self.sh("pvesm set twin --content images --disable 1")
-        self.assertEqual(located(), [VOLUME] * 2)
+        self.assertEqual(located(), [VOLUME] * 3)
         self.sh("pvesm set twin --disable 0")
         self.sh(f"pvesm activate {volume}")
         for change in "--disable 1", "--disable 0 --content none":
             self.sh(f"pvesm set twin {change}")
-            self.assertEqual(located(), [volume] * 2, "its lease still counts")
+            self.assertEqual(located(), [volume] * 3, "its lease still counts")
         self.sh(f"pvesm deactivate {volume}")
         self.sh("pvesm remove too; pvesm remove twin")
 
@@ -219,6 +219,18 @@ class Tgt(IscsiCase):
         self.wait_state("active")
         self.wait_for_writes(oracle)
         self.assertEqual((finds(writer.end()), finds(oracle.verify(1))), ({}, {}))
+
+    def two_servers_with_one_wwid(self):
+        """tgt's defaults."""
+        for n in 1, 2:
+            self.sh(f"""truncate -s {8 * n}M /run/nas{n}; setsid tgtd -f -C {n} --iscsi portal=127.0.0.{n}:3260 <&- >&- 2>&- & echo $! > /run/nas{n}.pid
+                until tgtadm -C {n} -m target -o new -t 1 -T {san.TARGET}{n}; do sleep 0.2; done
+                tgtadm -C {n} -m logicalunit -o new -t 1 -l 1 -b /run/nas{n}; tgtadm -C {n} -m target -o bind -t 1 -I ALL
+                pvesm add iscsi nas{n} --portal 127.0.0.{n} --target {san.TARGET}{n}""")
+            wait_until(lambda n=n: "scsi-" in self.on(1, f"pvesm list nas{n}")[1], "its LUN is listed", SLOW, 0.5)
+        self.sh("udevadm settle")
+        answers = [self.on(1, f"pvesm activate nas{n}:0.0.1.scsi-360000000000000000e00000000010001 2>&1")[1] for n in (1, 2)]
+        self.assertIn("has the same WWID", "".join(answers))
 
     def guest_on_another_path(self):
         """Without a map, udev's link leads to the path that had the last event."""
