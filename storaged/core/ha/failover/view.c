@@ -125,6 +125,9 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
         if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
                 defined = namesakes;
         found = running ?: have_all_looked ? defined : 0;
+        /* A stopped unit is offered by the first node, and by the one that holds its volumes. */
+        if (!running && (found & ~held) && str_skip(id, ha_type_names[HA_TYPE_UNIT]))
+                found &= ~held;
         return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
 }
 
