@@ -57,8 +57,10 @@ static void copy_string(json_object *o, const char *key, char *to, size_t size)
                 (void) snprintf(to, size, "%s", json_object_get_string(v));
 }
 
-static void take_request(Notify *n, const char *text)
+/* If the answer does not fit into the socket, the next change disconnects the subscriber. */
+static void take_request(Notify *n, int fd, const char *text)
 {
+        static const char confirmation[] = "{\"path\":\"\",\"version\":0}";
         json_object *o = json_tokener_parse(text), *entry = NULL, *v = NULL;
         LogEntry e = { .priority = LOG_INFO, .tag = "clusterfs", .user = "root@pam" };
 
@@ -71,6 +73,8 @@ static void take_request(Notify *n, const char *text)
                         e.priority = (uint8_t) (json_object_get_int(v) & 7);
                 n->log(n->userdata, &e);
         }
+        if (json_object_is_type(o, json_type_object) && json_object_object_get_ex(o, "confirm", NULL))
+                (void) send(fd, confirmation, strlen(confirmation), MSG_DONTWAIT | MSG_NOSIGNAL);
         (void) json_object_put(o);
 }
 
@@ -84,7 +88,7 @@ static int on_subscriber(sd_event_source *s, int fd, uint32_t revents, void *use
         (void) s, (void) revents;
         if (len > 0) {
                 text[len] = '\0';
-                take_request(n, text);
+                take_request(n, fd, text);
                 return 0;
         }
         if (len < 0 && (errno == EAGAIN || errno == EINTR))

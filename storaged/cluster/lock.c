@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/fs.h"
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/str.h"
@@ -335,11 +336,15 @@ int cluster_lock_prove(const ClusterLock *lock, Fence *ret, struct storaged_erro
 int cluster_lock_check_fence(const Fence *f, struct storaged_error *err)
 {
         FileId now;
-        bool is_same = f->path && fileid_get(f->path, &now) >= 0 && fileid_equal(&now, &f->id);
+        int r = f->path ? fileid_get(f->path, &now) : 0;
+        bool is_same = f->path && r >= 0 && fileid_equal(&now, &f->id);
         bool is_alive = clock_usec(CLOCK_BOOTTIME) < f->ends_usec; /* last, as the file system may be slow */
 
         if (!f->path || (is_same && is_alive))
                 return 0;
+        if (r == -ETIMEDOUT)
+                return error_set(err, r, "can't confirm cluster lock '%s', so this step changed nothing: %s",
+                                 strrchr(f->path, '/') + 1, fs_strerror(r));
         return lock_error_lost(strrchr(f->path, '/') + 1, is_alive, err);
 }
 

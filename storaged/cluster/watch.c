@@ -71,29 +71,31 @@ static void unsubscribe(Watch *w)
         w->fd = -EBADF;
 }
 
-static void take_packet(Watch *w, const char *text)
+int watch_receive(int fd, watch_fn fn, void *userdata)
 {
-        json_object *o = json_tokener_parse(text), *path = NULL;
+        char text[PACKET_MAX + 1];
+        ssize_t n = recv(fd, text, PACKET_MAX, MSG_DONTWAIT);
+        json_object *o, *path = NULL;
         const char *s = NULL;
 
+        if (n <= 0)
+                return n < 0 && errno == EAGAIN ? 0 : -ECONNRESET;
+        text[n] = '\0';
+        o = json_tokener_parse(text);
         if (json_object_is_type(o, json_type_object) && json_object_object_get_ex(o, "path", &path) &&
             json_object_is_type(path, json_type_string))
                 s = json_object_get_string(path);
-        w->fn(w->userdata, s && s[0] ? s : NULL);
+        fn(userdata, s && s[0] ? s : NULL);
         (void) json_object_put(o);
+        return 1;
 }
 
 static int on_packet(sd_event_source *source, int fd, uint32_t revents, void *userdata)
 {
         Watch *w = userdata;
-        char text[PACKET_MAX + 1];
-        ssize_t n = recv(fd, text, PACKET_MAX, MSG_DONTWAIT);
 
         (void) source, (void) revents;
-        if (n > 0) {
-                text[n] = '\0';
-                take_packet(w, text);
-        } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
+        if (watch_receive(fd, w->fn, w->userdata) < 0) {
                 unsubscribe(w);
                 w->pause = RETRY_USEC;
                 arm(w, w->pause);
@@ -101,19 +103,25 @@ static int on_packet(sd_event_source *source, int fd, uint32_t revents, void *us
         return 0;
 }
 
-static int subscribe(Watch *w)
+int watch_connect(const char *path)
 {
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         AUTO(closep) int fd = -EBADF;
-        int r;
 
-        if (strlen(w->socket) >= sizeof(address.sun_path))
+        if (strlen(path) >= sizeof(address.sun_path))
                 return -ENAMETOOLONG;
-        (void) snprintf(address.sun_path, sizeof(address.sun_path), "%s", w->socket);
+        (void) snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
         fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (fd < 0 || connect(fd, (const struct sockaddr *) &address, sizeof(address)) < 0)
                 return -errno;
-        r = sd_event_add_io(w->event, &w->io, fd, EPOLLIN, on_packet, w);
+        return TAKE_FD(fd);
+}
+
+static int subscribe(Watch *w)
+{
+        AUTO(closep) int fd = watch_connect(w->socket);
+        int r = fd < 0 ? fd : sd_event_add_io(w->event, &w->io, fd, EPOLLIN, on_packet, w);
+
         if (r < 0)
                 return r;
         w->fd = TAKE_FD(fd);

@@ -26,3 +26,8 @@ Watch *watch_free(Watch *w);
 DEFINE_CLEANUP(Watch *, watch_free)
 /* clusterfs has just been started: subscribes at once, also if this was a plain directory. */
 void watch_renew(Watch *w);
+
+/* Another subscription to clusterfs: a descriptor, or -errno. */
+int watch_connect(const char *socket);
+/* Passes one report to `fn`, without waiting. 1; 0: there is none; -ECONNRESET: the subscription is lost. */
+int watch_receive(int fd, watch_fn fn, void *userdata);

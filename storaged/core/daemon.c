@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "access/access.h"
+#include "cluster/file-cache.h"
 #include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "base/clock.h"
@@ -132,6 +133,7 @@ static const Duty *const duties[] = {
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,      /* core/guest/definitions.c */
         &publish_running_duty,  /* core/guest/publish-running.c */
         &follow_duty,           /* core/guest/follow.c */
@@ -286,6 +288,7 @@ static void on_cluster_change(void *userdata, const char *path)
 {
         Core *c = userdata;
 
+        file_cache_follow();
         if (!path)
                 guard(c);
         if (!path || str_eq(path, "storage.cfg"))
@@ -309,7 +312,8 @@ static int watch(Core *c, struct storaged_error *err)
         if (r >= 0)
                 r = str_printf(&socket, "%s/run/clusterfs/notify.sock", c->paths.root);
         if (r >= 0)
-                r = watch_new(&c->watch, c->paths.cluster, socket, c->event, on_cluster_change, c);
+                r = file_cache_open(c->paths.cluster, socket)
+                            ?: watch_new(&c->watch, c->paths.cluster, socket, c->event, on_cluster_change, c);
         return r < 0 ? error_set(err, r, "can't watch %s: %s", c->paths.cluster, strerror(-r)) : 0;
 }
 
@@ -680,6 +684,7 @@ Core *daemon_free(Core *c)
                 return NULL;
         free(c->containers);
         c->watch = watch_free(c->watch);
+        file_cache_close();
         (void) sd_event_source_disable_unref(c->config_watch);
         c->is_stopping = true;
         task_store_begin_close(c->tasks);

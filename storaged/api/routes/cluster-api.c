@@ -61,7 +61,7 @@ static void try_storage(Request *r)
 static void examine_node(Request *r)
 {
         cluster_files_check(r->core);
-        doctor_run(r->core, request_on_problems, r);
+        (params_get_bool(&r->params, "shared", true) ? doctor_run : doctor_run_own)(r->core, request_on_problems, r);
 }
 
 static void examine_cluster(Request *r)
@@ -112,6 +112,14 @@ static void stream_end(Request *r)
 static const char *const marks[] = { "none", "write", "look", "remove", NULL };
 
 static const ParamSpec problem_params[] = { AFFECTS_PARAM, { 0 } };
+
+static const ParamSpec doctor_params[] = {
+        AFFECTS_PARAM,
+        { .name = "shared",
+          .type = PARAM_BOOLEAN,
+          .description = "Examine the records that all nodes share, too. Default: 1." },
+        { 0 },
+};
 
 static const ParamSpec identity_params[] = {
         { .name = "storage", .flags = PARAM_REQUIRED, .max_length = 255, .description = "Storage id." },
@@ -172,7 +180,7 @@ const Route cluster_routes[] = {
         { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
           .handler = check_upgrade },
-        { "GET", "/nodes/{node}/doctor", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+        { "GET", "/nodes/{node}/doctor", doctor_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Problems of this node, and what to do.", .handler = examine_node },
         { "GET", "/nodes/{node}/clock", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Time and version of the node, for comparisons.", .handler = tell_clock },

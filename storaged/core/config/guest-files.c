@@ -11,12 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fileid.h"
 #include "base/fs.h"
+#include "base/guard.h"
 #include "base/parse.h"
 #include "base/str.h"
 #include "base/vec.h"
+#include "wire/json.h"
 
 #define LISTINGS_MAX 8
+#define STATUS_MAX (16u << 20)
 
 static const char *const kinds[] = { "qemu-server", "lxc" }; /* by is_container */
 
@@ -98,6 +102,63 @@ int guest_files_list(const Paths *p, const char *node, GuestFiles *ret)
                 r = list_files(p, GUESTS_READ, node, true, ret);
                 is_stable = are_equal(&before, ret);
         }
+        return r;
+}
+
+/* --- the list that the cluster file system keeps */
+
+/* pmxcfs makes the text when it is asked for the attributes, which the kernel caches for a second. */
+static int read_status(const Paths *p, const char *name, json_object **ret)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        size_t len = 0;
+        FileId ignored;
+        int r = str_printf(&path, "%s/%s", p->cluster, name) ?: fileid_get(path, &ignored) ?: fs_read_file(path, STATUS_MAX, &text, &len)
+                ?: json_parse(text, len, ret);
+
+        return r == -ENOENT || r == -EINVAL ? 0 : r;
+}
+
+/* clusterfs counts a new tree, which may be of another history, as a change of each file that it has a counter for. */
+int guest_files_get_stamp(const Paths *p, GuestStamp *ret)
+{
+        AUTO_JSON *o = NULL;
+        int r = guard_covers(p->cluster) ? read_status(p, ".version", &o) : 0;
+
+        *ret = (GuestStamp) { json_get_uint(o, "starttime", 0), json_get_uint(o, "corosync.conf", 0),
+                              json_get_uint(o, "vmlist", 0) };
+        return r;
+}
+
+static int add_listed(const char *id, json_object *entry, GuestFiles *ret)
+{
+        const char *node = json_get_string(entry, "node"), *type = json_get_string(entry, "type");
+        GuestFile file = { .is_container = str_eq(type, "lxc"), .version = json_get_uint(entry, "version", 0) };
+
+        if (!node || node[0] == '.' || parse_vmid(id, strlen(id), &file.vmid) < 0 ||
+            !(file.is_container || str_eq(type, "qemu")))
+                return 0;
+        if (!strlist_has(&ret->nodes, node) && strlist_adds(&ret->nodes, node) < 0)
+                return -ENOMEM;
+        VEC_EACH (known, &ret->nodes)
+                if (str_eq(*known, node))
+                        file.node = *known;
+        return ret->files.n >= GUESTS_MAX ? -E2BIG : VEC_PUSH(&ret->files, file);
+}
+
+int guest_files_list_versions(const Paths *p, const GuestStamp *stamp, GuestFiles *ret)
+{
+        AUTO_JSON *o = NULL;
+        int r = read_status(p, ".vmlist", &o);
+
+        if (r < 0 || json_get_uint(o, "version", 0) < stamp->changes)
+                return r < 0 ? r : -EOPNOTSUPP;
+        if (!json_object_is_type(json_get(o, "ids"), json_type_object))
+                return 0;
+        json_object_object_foreach (json_get(o, "ids"), id, entry)
+                r = r < 0 ? r : add_listed(id, entry, ret);
+        if (ret->files.n > 0)
+                qsort(ret->files.items, ret->files.n, sizeof(GuestFile), by_vmid);
         return r;
 }
 

@@ -20,6 +20,7 @@ typedef struct GuestFile {
         const char *node;
         uint32_t vmid;
         bool is_container;
+        uint64_t version; /* changes with its content; 0: unknown */
 } GuestFile;
 
 /* Zeroed is empty. */
@@ -32,6 +33,17 @@ typedef struct GuestFiles {
 int guest_files_list(const Paths *p, const char *node, GuestFiles *ret);
 void guest_files_deinit(GuestFiles *f);
 int guest_file_path(const Paths *p, const GuestFile *file, char **ret);
+
+/* While the first two stay the same, versions can be compared. While all do, no file has changed. */
+typedef struct GuestStamp {
+        uint64_t started, tree;
+        uint64_t changes; /* 0: the cluster directory does not count them */
+} GuestStamp;
+
+int guest_files_get_stamp(const Paths *p, GuestStamp *ret);
+/* The guests of all nodes and their versions, from the file system's own list. -EOPNOTSUPP: it has none that is as new.
+ */
+int guest_files_list_versions(const Paths *p, const GuestStamp *stamp, GuestFiles *ret);
 
 /* The ids of all nodes/<node>/lxc/<vmid>.conf, sorted; the caller frees *ret, which is NULL if there are none. */
 int guests_container_vmids(const Paths *p, enum guests_patience patience, uint32_t **ret, size_t *ret_n);

@@ -14,6 +14,7 @@
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/sharing.h"
+#include "core/volume/lock.h"
 #include "wire/json.h"
 
 #define CLOCK_WARNING_SEC 1.0
@@ -27,11 +28,10 @@ static void next_row(Doctor *d, const char *node, const char *check)
         d->check = check;
 }
 
-void doctor_ask_nodes(Job *j, const char *path, Answers *ret)
+static void ask_nodes(Job *j, EverywhereCall call, Answers *ret)
 {
         struct storaged_error err = STORAGED_ERROR_INIT; /* each node's is in its answer */
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        EverywhereCall call = { .method = "GET", .path = path };
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
@@ -42,7 +42,18 @@ void doctor_ask_nodes(Job *j, const char *path, Answers *ret)
         (void) job_ask(j, &call, ret, &err);
 }
 
-/* --- the nodes' own checks */
+void doctor_ask_nodes(Job *j, const char *path, Answers *ret)
+{
+        ask_nodes(j, (EverywhereCall) { .method = "GET", .path = path }, ret);
+}
+
+/* --- the nodes' own checks. This node examines the shared records for all, unless an earlier release is among them. */
+
+static void examine_here(Core *c, void *data, reply_fn fn, void *userdata)
+{
+        (void) data;
+        doctor_run(c, fn, userdata);
+}
 
 int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
 {
@@ -50,7 +61,11 @@ int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
         Doctor *d = data;
 
         (void) err;
-        doctor_ask_nodes(j, "/doctor", &answers);
+        if (volume_locks_are_agreed(d->core))
+                ask_nodes(j, (EverywhereCall) { .method = "GET", .path = "/doctor?shared=0", .here = examine_here },
+                          &answers);
+        else
+                doctor_ask_nodes(j, "/doctor", &answers);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 size_t n = json_object_is_type(a->data, json_type_array) ? json_object_array_length(a->data) : 0;

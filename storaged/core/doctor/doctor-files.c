@@ -119,7 +119,8 @@ static int read_locks(Core *c, void *data, struct storaged_error *err)
 
 void check_locks(Doctor *d)
 {
-        read_files(d, "locks", read_locks, d);
+        if (!d->skips_shared)
+                read_files(d, "locks", read_locks, d);
 }
 
 /* --- leases */
@@ -160,7 +161,7 @@ void check_leases(Doctor *d)
 
         for (size_t i = 0; i < n && r >= 0; i++)
                 r = strlist_adds(&found.members, members[i].name);
-        if (r >= 0)
+        if (r >= 0 && !d->skips_shared)
                 read_files(d, "leases", read_leases, &found);
         strlist_deinit(&found.members);
 }
@@ -197,7 +198,8 @@ static int read_tickets(Core *c, void *data, struct storaged_error *err)
 
 void check_tickets(Doctor *d)
 {
-        read_files(d, "migration tickets", read_tickets, d);
+        if (!d->skips_shared)
+                read_files(d, "migration tickets", read_tickets, d);
 }
 
 /* --- LUNs */

@@ -58,7 +58,7 @@ void doctor_examine(Doctor *d)
 {
         AUTO(problems_deinit) Problems list = { d->core, d->job, PROBLEMS_EXAMINED };
 
-        d->report = "node";
+        d->report = d->skips_shared ? "own" : "node";
         job_problems_refresh(d->job, NULL);
         if (problems_find(&list, problem_checks, &d->err) < 0)
                 return;
@@ -76,6 +76,12 @@ void doctor_examine(Doctor *d)
                         add_problem(d, p);
         if (d->core->monitor && !d->core->is_stopping)
                 check_alarms(d);
+}
+
+void doctor_examine_own(Doctor *d)
+{
+        d->skips_shared = true;
+        doctor_examine(d);
 }
 
 void doctor_drop_repeated_alarms(Doctor *d)

@@ -61,7 +61,7 @@ static int load(Job *j, PveHa *h, struct storaged_error *err)
         if (r >= 0 && section_edit_begin(&h->replication, h->replication_text, n, 0) < 0)
                 return error_oom(err);
         return r ?: ha_policy_init(&h->policy, &h->config, (const char *const *) h->nodes.items, h->nodes.n, err)
-                ?: job_inventory_of_configs(j, &h->inventory, err);
+                ?: job_inventory_of_configs(j, NULL, &h->inventory, err);
 }
 
 /* A job is `local: VMID-N` with a `target`. */

@@ -133,7 +133,7 @@ typedef struct Caller {
         void *userdata;
 } Caller;
 
-static Caller *waiting;
+static Caller *waiting, *waiting_for_own;
 static unsigned n_runs;
 
 static void run_for_waiting(void);
@@ -157,15 +157,18 @@ static void on_examined(void *userdata, const Reply *reply, const struct storage
 
 static void run_for_waiting(void)
 {
-        Caller *callers = n_runs < RUNS_MAX ? TAKE(waiting) : NULL;
+        static bool is_own; /* the two kinds take turns */
+        Caller *callers;
 
-        if (!callers)
+        if (n_runs == RUNS_MAX || (!waiting && !waiting_for_own))
                 return;
+        is_own = !waiting || (waiting_for_own && !is_own);
+        callers = is_own ? TAKE(waiting_for_own) : TAKE(waiting);
         n_runs++;
-        doctor_begin(callers->core, doctor_examine, on_examined, callers);
+        doctor_begin(callers->core, is_own ? doctor_examine_own : doctor_examine, on_examined, callers);
 }
 
-void doctor_run(Core *c, reply_fn fn, void *userdata)
+static void add_caller(Caller **list, Core *c, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Caller *caller = malloc(sizeof(*caller));
@@ -175,9 +178,19 @@ void doctor_run(Core *c, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
-        *caller = (Caller) { waiting, c, fn, userdata };
-        waiting = caller;
+        *caller = (Caller) { *list, c, fn, userdata };
+        *list = caller;
         run_for_waiting();
+}
+
+void doctor_run(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting, c, fn, userdata);
+}
+
+void doctor_run_own(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting_for_own, c, fn, userdata);
 }
 
 json_object *doctor_clock_to_json(void)

@@ -21,6 +21,7 @@ struct Doctor {
         Job *job;
         const char *node, *check; /* of the next row */
         const char *report;       /* the name under which its problems are remembered; or NULL */
+        bool skips_shared;        /* another node examines the records that all nodes share */
         json_object *rows;
         VEC(DoctorQuestion) questions;
         struct storaged_error err; /* with a code: the whole examination has failed */
@@ -77,6 +78,7 @@ void check_links(Doctor *d);
 
 /* doctor-problems.c: the rows of this node */
 void doctor_examine(Doctor *d);
+void doctor_examine_own(Doctor *d);
 /* Of the rows of all nodes, removes those that repeat an alarm. */
 void doctor_drop_repeated_alarms(Doctor *d);
 
@@ -109,6 +111,8 @@ void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata);
 /* --- for the API */
 /* Reply: [{"node", "check", "severity", "code", "object"?, "summary", "action"?}] of this node. */
 void doctor_run(Core *c, reply_fn fn, void *userdata);
+/* The same without the records that all nodes share. */
+void doctor_run_own(Core *c, reply_fn fn, void *userdata);
 /* The same of all nodes, and what only comparing them shows: clocks, versions, what their storages reach. */
 void doctor_run_all(Core *c, reply_fn fn, void *userdata);
 /* doctor-upgrade.c: such rows; with a warning or an error among them, no node should restart its daemons now. */

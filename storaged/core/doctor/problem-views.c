@@ -51,7 +51,7 @@ void job_problems_refresh(Job *j, const char *storage)
         if (has_group(c, storage) ||
             (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor)))
                 job_lun_watch_read(j);
-        if (!storage || c->monitor->holders->found.n > 0)
+        if (c->monitor->holders->found.n > 0 || dead_holders_are_unknown(c->monitor))
                 job_dead_holders_read(j);
         job_open_volumes_read(j, storage);
 }
@@ -83,8 +83,11 @@ void problems_query(Core *c, reply_fn fn, void *userdata)
 /* The others report a node that is offline. Its last answer no longer counts. */
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
+        const bool is_older = answer->err.code == -ENOENT || answer->err.code == -ENOSYS;
         const Problem silence = { "CHECK_FAILED", .member = m->name, .object = m->name, .check = "node",
-                                  .summary = answer->err.text };
+                                  .summary = is_older ? "it runs an older release of storaged, which can't list its "
+                                                        "problems: finish the upgrade"
+                                                      : answer->err.text };
 
         if (!m->is_online && !m->is_local)
                 return 0;

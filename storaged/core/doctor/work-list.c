@@ -2,6 +2,7 @@
 /* The list of unfinished work, and the checks that follow from the table of records: damage, and work that is stuck. */
 #include <time.h>
 
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/doctor/doctor.h"
 #include "core/job/work.h"
@@ -26,6 +27,7 @@ static int load_own(Core *c, WorkList *list, struct storaged_error *err)
 
 static int load_shared(Core *c, void *list, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
         return work_list_load(list, &c->paths, RECORD_IN_CLUSTER, c->node, err);
 }
 
@@ -122,14 +124,19 @@ static bool is_damaged(enum record_kind kind, const RecordEntry *entry)
         return !entry->data || !volume_record_is_valid(kind, entry->data);
 }
 
-static int find_damage(Core *c, void *d, struct storaged_error *err)
+/* It looks for damage, so it reads the files themselves. */
+static int find_damage(Core *c, void *data, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_uncached();
+        Doctor *d = data;
         unsigned n = 0;
         int r = 0;
 
         for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++) {
                 AUTO(record_list_deinit) RecordList records = { 0 };
 
+                if (d->skips_shared && record_kinds[kind].place == RECORD_IN_CLUSTER)
+                        continue;
                 /* The last two have codes of their own. */
                 if (!(record_kinds[kind].flags & RECORD_OPAQUE) && kind != RECORD_LUN_REMOVAL &&
                     !(kind == RECORD_FENCED && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL)))

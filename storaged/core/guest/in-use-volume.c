@@ -123,7 +123,7 @@ static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
 
-        if (g->is_harmless && job_inventory_of_configs(j, &g->guests, &why) < 0)
+        if (g->is_harmless && job_inventory_of_configs(j, g->volid, &g->guests, &why) < 0)
                 return judge_stale_size(g, &why, err);
         INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = guest_find_drive(guest, g->volid);
@@ -286,7 +286,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
 
         if (r != 0 || !volume_is_free(records) || records->is_shared_disk)
                 return r < 0 ? r : 0;
-        r = job_inventory_of_configs(j, &confs, err) ?: job_running_find_nodes(j, g->volid, &nodes, err);
+        r = job_inventory_of_configs(j, g->volid, &confs, err) ?: job_running_find_nodes(j, g->volid, &nodes, err);
         INVENTORY_EACH (guest, &confs) {
                 const Need *n = guest_find_need(guest, g->volid);
 

@@ -122,10 +122,10 @@ static void mark_unasked(Guest *g)
                         n->role = NEED_UNKNOWN;
 }
 
-int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err)
+int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct storaged_error *err)
 {
         size_t first = ret->guests.n;
-        int r = job_read_configs(j, NULL, ret, err);
+        int r = job_read_configs_naming(j, NULL, volid, ret, err);
 
         for (size_t i = first; i < ret->guests.n; i++)
                 mark_unasked(&ret->guests.items[i]);

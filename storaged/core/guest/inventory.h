@@ -5,7 +5,7 @@
  * are the <vmid>.conf files in the cluster directory, the processes of a node, libvirt, and the headers of images. A
  * volume's name is never taken as evidence. Read it once for a command, and pass it on.
  */
-#include "core/job/job.h"
+#include "core/job/duty.h"
 #include "wire/guest.h"
 
 #define GUEST_QM "/usr/sbin/qm" /* below the root: Proxmox VE is installed */
@@ -67,8 +67,11 @@ int inventory_add_untold_needs(Guest *told, Guest *conf);
 
 /* These append to *ret, which has what was read until then after an error. */
 
-/* The <vmid>.conf files of all nodes, without asking anybody: each guest is_unasked. Unchanged files are cached. */
-int job_inventory_of_configs(Job *j, Inventory *ret, struct storaged_error *err);
+/*
+ * The <vmid>.conf files of all nodes, without asking anybody: each guest is_unasked. With a `volid`, those that don't
+ * name it may be left out.
+ */
+int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct storaged_error *err);
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
@@ -89,6 +92,8 @@ const Guest *inventory_find_named(const Inventory *v, const char *name);
 
 /* Whether the file exists below the root. */
 bool inventory_has_file(const Core *c, const char *name);
+/* Reads the <vmid>.conf files ahead, so that the first migration or takeover does not have to. */
+extern const Duty configs_duty;
 void inventory_end(Core *c);
 /* Appends the guests in the <vmid>.conf files of one node, or (NULL) of all, by VMID. They count as stopped, and their
  * paths are not looked up. */

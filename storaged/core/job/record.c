@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/digest.h"
+#include "cluster/file-cache.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
 
@@ -170,7 +171,7 @@ int record_parse(enum record_kind kind, const char *name, const char *text, size
 
 static int read_file(const char *path, char **ret, size_t *ret_len)
 {
-        int r = fs_read_file(path, RECORD_SIZE_MAX, ret, ret_len);
+        int r = file_cache_read(path, RECORD_SIZE_MAX, ret, ret_len);
 
         return r == -ENOTDIR ? -ENOENT : r == -EFBIG ? -EBADMSG : r;
 }
@@ -310,7 +311,7 @@ static int add_name(const RecordKind *k, const char *file, StrList *ret)
 
 static int list_dir(const char *dir, StrList *ret)
 {
-        int r = fs_list_dir(dir, ret);
+        int r = file_cache_list(dir, ret);
 
         return r == -ENOENT || r == -ENOTDIR ? 0 : r;
 }
@@ -397,10 +398,16 @@ static int add_records(const Paths *p, enum record_kind kind, const StrList *nam
         return first;
 }
 
+static FileScan begin_scan(enum record_kind kind)
+{
+        return record_kinds[kind].place == RECORD_IN_CLUSTER ? file_scan_begin() : (FileScan) { 0 };
+}
+
 int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,
                       struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(file_scan_end) FileScan scan = begin_scan(kind);
         AUTO(freep) char *dir = NULL;
         int r = record_directory(p, kind, &dir) ?: add_nested(&record_kinds[kind], dir, directory, &names);
 
@@ -410,6 +417,7 @@ int record_list_below(const Paths *p, enum record_kind kind, const char *directo
 
 int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = begin_scan(kind);
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
         if (!strchr(record_kinds[kind].path, '*'))

@@ -2,6 +2,7 @@
 #include "core/monitor/monitor.h"
 
 #include "base/clock.h"
+#include "cluster/watch.h"
 #include "core/ha/store/store.h"
 #include "core/monitor/notify-file.h"
 #include "core/monitor/problems.h"
@@ -103,6 +104,10 @@ static void on_members(Monitor *m)
 
 static void on_file(Monitor *m, const char *name)
 {
+        if (name && str_skip(name, "priv/storaged/leases/"))
+                dead_holders_recheck(m, name);
+        if (!name && watch_is_told(m->core->watch))
+                dead_holders_request(m);
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
         /* A failover raises its alarm at once. */
@@ -118,7 +123,8 @@ static void on_volume(Monitor *m, const DutyEvent *e)
 {
         events_report_volume(m, e->storage, e->action, e->volname);
         storage_watch_touch(m, e->storage);
-        dead_holders_recheck(m);
+        if (e->volname)
+                dead_holders_recheck(m, e->volname);
         if (str_eq(e->action, "repair"))
                 rounds_request_inspection(m);
 }
@@ -155,6 +161,7 @@ static void on_event(Core *c, const DutyEvent *e)
 
 const Duty monitor_duty = {
         .wake_on = DUTY_ON_CONFIG | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
-        .files = DUTY_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*"),
+        .files = DUTY_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
+                            "priv/storaged/leases/*"),
         .on_event = on_event,
 };

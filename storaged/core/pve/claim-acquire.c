@@ -214,7 +214,7 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
 static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        int r = job_inventory_of_configs(j, &configs, err);
+        int r = job_inventory_of_configs(j, c->volid, &configs, err);
 
         if (r < 0 || str_eq(c->peer, c->core->node) || !inventory_find_configured(&configs, c->volid, c->peer))
                 return r < 0 ? r : 0;

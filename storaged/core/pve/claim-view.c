@@ -32,7 +32,7 @@ int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_erro
                 r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, wait_usec, &ret->lock, err);
         if (r >= 0)
                 r = job_read_records(j, c->volid, &ret->records, err);
-        return r < 0 ? r : job_inventory_of_configs(j, &ret->configs, err);
+        return r < 0 ? r : job_inventory_of_configs(j, c->volid, &ret->configs, err);
 }
 
 int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_object *args, struct storaged_error *err)
@@ -98,7 +98,7 @@ enum ticket_guest claim_locate(const Inventory *configs, const Ticket *t)
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        int r = job_inventory_of_configs(j, &configs, err);
+        int r = job_inventory_of_configs(j, t->volume, &configs, err);
 
         if (r >= 0)
                 *ret = claim_locate(&configs, t);

@@ -436,7 +436,7 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         if (r >= 0)
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
         if (r >= 0)
-                r = job_inventory_of_configs(j, &v.everyone, err);
+                r = job_inventory_of_configs(j, NULL, &v.everyone, err);
         if (r >= 0 && add_node(&v) < 0)
                 r = error_oom(err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {

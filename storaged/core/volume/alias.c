@@ -6,10 +6,12 @@
 #include "core/volume/alias.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fs.h"
+#include "cluster/file-cache.h"
 #include "core/job/record.h"
 
 void alias_files_deinit(AliasFiles *f)
@@ -48,6 +50,72 @@ static bool is_other_volume(const char *path, enum alias_naming naming, const ch
                !volid_is_same(json_get_string(o, "volume"), canonical);
 }
 
+/* The directories that were listed, and their files that may be aliases. */
+static struct {
+        pthread_mutex_t mutex;
+        bool is_enough;
+        StrList dirs, paths;
+} listed = { PTHREAD_MUTEX_INITIALIZER };
+
+void alias_list_once(bool is_enough)
+{
+        (void) pthread_mutex_lock(&listed.mutex);
+        listed.is_enough = is_enough;
+        if (!is_enough) {
+                strlist_deinit(&listed.dirs);
+                strlist_deinit(&listed.paths);
+        }
+        (void) pthread_mutex_unlock(&listed.mutex);
+}
+
+/* 1 if the names came from an earlier listing. */
+static int recall_names(const char *dir, StrList *ret, bool *ret_is_enough)
+{
+        int r;
+
+        (void) pthread_mutex_lock(&listed.mutex);
+        *ret_is_enough = listed.is_enough;
+        r = strlist_has(&listed.dirs, dir);
+        for (size_t i = 0; r > 0 && i < listed.paths.n; i++) {
+                const char *rest = str_skip(listed.paths.items[i], dir);
+
+                if (rest && rest[0] == '/' && !strchr(rest + 1, '/') && strlist_adds(ret, rest + 1) < 0)
+                        r = -ENOMEM;
+        }
+        (void) pthread_mutex_unlock(&listed.mutex);
+        return r;
+}
+
+static int list_dir(const char *dir, StrList *ret)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+
+        return file_cache_list(dir, ret);
+}
+
+static int list_names(const char *dir, StrList *ret)
+{
+        bool is_enough;
+        int r = recall_names(dir, ret, &is_enough);
+
+        if (r != 0)
+                return r;
+        r = list_dir(dir, ret);
+        r = r == -ENOENT || r == -ENOTDIR ? 0 : r;
+        (void) pthread_mutex_lock(&listed.mutex);
+        is_enough = is_enough && listed.is_enough && !strlist_has(&listed.dirs, dir);
+        for (size_t i = 0; r >= 0 && is_enough && i < ret->n; i++) {
+                AUTO(freep) char *path = NULL;
+
+                if (strstr(ret->items[i], "base"))
+                        r = str_printf(&path, "%s/%s", dir, ret->items[i]) ?: strlist_adds(&listed.paths, path);
+        }
+        if (r >= 0 && is_enough)
+                r = strlist_adds(&listed.dirs, dir);
+        (void) pthread_mutex_unlock(&listed.mutex);
+        return r;
+}
+
 /* The paths of the volume's other records. The template can't be derived from the clone's name, so this lists them. */
 static int find_aliases(const char *path, enum alias_naming naming, const char *canonical, StrList *ret)
 {
@@ -61,30 +129,27 @@ static int find_aliases(const char *path, enum alias_naming naming, const char *
         if (!dir || !storage || str_printf(&name, "/%s", volname) < 0 || record_name(name, &tail) < 0 ||
             record_name(storage, &head) < 0)
                 return -ENOMEM;
-        r = fs_list_dir(dir, &names);
-        if (r == -ENOENT || r == -ENOTDIR)
-                return 0;
+        r = list_names(dir, &names);
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 AUTO(freep) char *other = NULL;
 
                 if (!may_be_alias(names.items[i], head, tail))
                         continue;
                 r = str_printf(&other, "%s/%s", dir, names.items[i]);
-                if (r >= 0 && !str_eq(other, path) &&
+                if (r >= 0 && !str_eq(other, path) && !strlist_has(ret, other) &&
                     !(strchr(names.items[i], '~') && is_other_volume(other, naming, canonical)))
                         r = strlist_adds(ret, other);
         }
         return r;
 }
 
-/* The alias in the canonical record, else the caller's. */
-static int add_known_alias(const char *path, const AliasFiles *f, const char *volume, StrList *ret)
+static int add_known_alias(const char *path, enum alias_naming naming, const char *alias, const char *canonical,
+                           StrList *ret)
 {
-        const char *alias = f->n > 0 ? json_get_string(f->versions[0], "alias") : NULL;
         AUTO(freep) char *other = NULL;
-        int r = locate(path, ALIAS_BY_NAME, volid_is_same(alias, volume) ? alias : volume, &other);
+        int r = volid_is_same(alias, canonical) ? locate(path, naming, alias, &other) : 0;
 
-        return r < 0 || str_eq(other, path) ? r : strlist_adds(ret, other);
+        return r < 0 || !other || str_eq(other, path) || strlist_has(ret, other) ? r : strlist_adds(ret, other);
 }
 
 static int add_version(AliasFiles *f, const char *path, enum alias_naming naming, const char *canonical)
@@ -112,8 +177,10 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
         if (r >= 0)
                 r = add_version(ret, path, naming, canonical);
         if (r >= 0)
-                r = naming == ALIAS_BY_LISTED_NAME ? add_known_alias(path, ret, volume, &others)
-                                                   : find_aliases(path, naming, canonical, &others);
+                r = add_known_alias(path, naming, json_get_string(ret->versions[0], "alias"), canonical, &others)
+                            ?: add_known_alias(path, naming, volume, canonical, &others);
+        if (r >= 0 && naming != ALIAS_BY_LISTED_NAME)
+                r = find_aliases(path, naming, canonical, &others);
         for (size_t i = 0; r >= 0 && i < others.n; i++)
                 r = add_version(ret, others.items[i], naming, canonical);
         if (r < 0)

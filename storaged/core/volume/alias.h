@@ -26,6 +26,11 @@ void alias_files_deinit(AliasFiles *f);
 
 /* `path`: that of the canonical record. `volume`: either id. No record is not an error. */
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
+/*
+ * Whether one listing of each directory is enough to find the aliases. It is while all nodes write the canonical record
+ * first, name the alias in it, and remove it last.
+ */
+void alias_list_once(bool is_enough);
 /* Whether the id has a template in it. */
 bool alias_is(const char *volume);
 /* The version under exactly this id, or NULL. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "cluster/file-cache.h"
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
 #include "wire/json-rows.h"
@@ -13,7 +14,6 @@
 typedef struct Search {
         held_fn fn;
         void *userdata;
-        StrList *names; /* or NULL */
 } Search;
 
 static int call_for_holders(json_object *record, const char *name, held_fn fn, void *userdata)
@@ -36,30 +36,20 @@ static int read_lease(const Paths *p, const Search *s, const char *name)
         return call_for_holders(record, name, s->fn, s->userdata);
 }
 
-/* One at a time: monitoring does this regularly, and there may be thousands. */
 static int search(Core *c, void *data, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        const Search *s = data;
-        int r = 0;
+        int r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
 
-        if (s->names && s->names->n > 0) {
-                names = *s->names;
-                *s->names = STRLIST_INIT;
-        } else {
-                r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
-        }
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                r = read_lease(&c->paths, s, names.items[i]);
-                if (r > 0 && s->names)
-                        r = strlist_adds(s->names, names.items[i]);
-        }
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = read_lease(&c->paths, data, names.items[i]);
         return r < 0 ? error_set(err, r, "can't read the leases in %s: %s", c->paths.priv, fs_strerror(r)) : 0;
 }
 
-int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err)
+int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { fn, userdata, names }, err);
+        return job_aside(j, search, &(Search) { fn, userdata }, err);
 }
 
 int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err)
@@ -107,12 +97,34 @@ static int add_if_held(void *userdata, const char *node, const char *volume)
 
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, NULL, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
+        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
 {
-        return job_each_held_volume(j, NULL, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+        return job_each_held_volume(j, add_if_held, &(NodeSearch) { .others = others, .volumes = ret }, err);
+}
+
+typedef struct Question {
+        const char *volid, *node;
+} Question;
+
+static int is_held_by(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        const Question *q = data;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        Lease lease = LEASE_INIT;
+        int r = volid_split(q->volid, storage, &volname, err) ?: lease_path(&c->paths, storage, volname, false, &path)
+                ?: lease_load_listed(path, q->volid, &lease, err);
+
+        return r == -EBADMSG || r == -EINVAL ? 0 : r < 0 ? r : lease_holds(&lease, q->node);
+}
+
+int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err)
+{
+        return job_aside(j, is_held_by, &(Question) { volid, node }, err);
 }
 
 typedef struct Choice {

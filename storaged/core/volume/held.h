@@ -10,9 +10,8 @@ int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storage
 
 /* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
 typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
-/* `names`, unless NULL or empty, selects the leases. Afterwards it has those for which `fn` has returned 1. */
-int job_each_held_volume(Job *j, StrList *names, held_fn fn, void *userdata, struct storaged_error *err);
-/* For all leases; it blocks. */
+int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
+/* The same; it blocks. */
 int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err);
 /* The same for one storage. -EBADMSG at the end if a lease is damaged. */
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
@@ -23,6 +22,8 @@ int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn,
  */
 int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool with_holders, json_object *leased,
                       struct storaged_error *err);
+/* 1 if the node is a holder in the lease with this id, else 0. It reads only that lease. */
+int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
 /* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */

@@ -371,7 +371,7 @@ static int store_files(const char *path, const Lease *l, const char *here, const
 
         /* Writes first, removals second: a crash in between must not lose a holder. */
         for (size_t i = 0; r >= 0 && i < 2 * ids.n; i++) {
-                const char *id = ids.items[i % ids.n];
+                const char *id = ids.items[i < ids.n ? ids.n - 1 - i : i - ids.n]; /* see alias_list_once() */
 
                 *part = *l;
                 if (!belongs_under(&f, id, l->partner, here))

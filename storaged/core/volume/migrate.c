@@ -21,6 +21,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/job/record.h"
+#include "core/volume/held.h"
 #include "core/volume/records.h"
 #include "core/config/guest-files.h"
 #include "core/volume/volume.h"
@@ -245,7 +246,8 @@ struct Recovery {
         recovery_locate_fn locate;
         recovery_watch_fn watch_arrival;
         sd_event_source *watch; /* of the tickets' directory */
-        bool is_blind;          /* changes by other nodes are not reported here (pmxcfs): check every second */
+        StrList volumes;        /* whose tickets concern this node */
+        bool is_listed;         /* all tickets were read, since the start or the last change of members */
 };
 
 void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
@@ -256,6 +258,22 @@ void recovery_set_locator(Recovery *r, recovery_locate_fn fn)
 void recovery_set_watcher(Recovery *r, recovery_watch_fn fn)
 {
         r->watch_arrival = fn;
+}
+
+static void watch_volume(Core *c, const char *volid)
+{
+        Recovery *r = c->recovery;
+
+        if (!strlist_has(&r->volumes, volid) && strlist_adds(&r->volumes, volid) < 0)
+                r->is_listed = false;
+        duty_want(c, &recovery_duty, RECOVERY_PAUSE_USEC); /* tickets expire, and pmxcfs reports no changes */
+}
+
+void recovery_note(Core *c, const Ticket *t, const Lease *l)
+{
+        if (c->recovery && t->state != TICKET_NONE &&
+            (str_eq(t->source, c->node) || str_eq(t->target, c->node) || !ticket_is_for(t, l)))
+                watch_volume(c, t->volume);
 }
 
 typedef VEC(VolumeRecords *) Tickets;
@@ -273,20 +291,29 @@ static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
         return ticket_list(&c->paths, volumes);
 }
 
-/* Those that can be read; each hand-over reads its records again under the lock. False: there surely is no ticket. */
-static bool read_tickets(Job *j, Tickets *ret)
+/* Reading a ticket that still concerns this node notes it for the next run. A hand-over reads it again, under the lock.
+ */
+static void read_tickets(Job *j, Recovery *r, Tickets *ret)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        int r = job_aside(j, list_tickets, &all, &ignored);
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT, known = r->volumes;
+        bool is_listed = r->is_listed;
 
-        for (size_t i = 0; i < all.n; i++) {
+        r->volumes = STRLIST_INIT;
+        r->is_listed = true;
+        if (!is_listed && job_aside(j, list_tickets, &all, &ignored) < 0)
+                r->is_listed = false;
+        VEC_EACH (volid, &known)
+                if (held_add_once(&all, *volid) < 0)
+                        r->is_listed = false;
+        VEC_EACH (volid, &all) {
                 VolumeRecords *records = NULL;
 
-                if (job_read_lease(j, all.items[i], &records, &ignored) >= 0 && VEC_PUSH(ret, records) < 0)
+                if (job_read_lease(j, *volid, &records, &ignored) < 0)
+                        watch_volume(r->core, *volid);
+                else if (VEC_PUSH(ret, records) < 0)
                         free(records);
         }
-        return r < 0 || all.n > 0;
 }
 
 static int recover_one(Job *j, const Recovery *r, const VolumeRecords *records, struct storaged_error *err)
@@ -313,9 +340,9 @@ static int recover(Job *j, void *data, struct storaged_error *err)
         AUTO(tickets_deinit) Tickets tickets = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         Recovery *r = job_get_core(j)->recovery;
-        bool has_tickets = read_tickets(j, &tickets);
 
         (void) data;
+        read_tickets(j, r, &tickets);
         for (size_t i = 0; r->watch_arrival && i < tickets.n; i++) {
                 const Ticket *t = &tickets.items[i]->ticket;
 
@@ -331,17 +358,26 @@ static int recover(Job *j, void *data, struct storaged_error *err)
                 if (why.code == -ECANCELED)
                         break;
         }
-        /* Tickets expire, and other nodes may fail, without any event. */
-        if (err->code == 0 && (has_tickets || (r->is_blind && !watch_is_told(r->core->watch))))
-                return DUTY_E_AGAIN;
-        return err->code;
+        return err->code == 0 && !r->is_listed ? DUTY_E_AGAIN : err->code;
+}
+
+/* A node learns of its own part in a migration when it reads or writes the ticket, so the others need not look. */
+static void on_event(Core *c, const DutyEvent *e)
+{
+        Recovery *r = c->recovery;
+
+        if (r && (e->trigger != DUTY_ON_FILE || (!e->path && watch_is_told(c->watch))))
+                r->is_listed = false;
+        if (r && (!r->is_listed || r->volumes.n > 0 || duty_is_running(c, &recovery_duty)))
+                duty_want(c, &recovery_duty, 0);
 }
 
 const Duty recovery_duty = {
         .name = "recover",
         .id = "migrations",
-        .wake_on = DUTY_ON_START,
+        .wake_on = DUTY_ON_START | DUTY_ON_READY | DUTY_ON_MEMBERS,
         .files = DUTY_FILES("priv/storaged/tickets*"),
+        .on_event = on_event,
         .run = recover,
         .retry_first_usec = RECOVERY_PAUSE_USEC,
         .retry_max_usec = RECOVERY_PAUSE_USEC,
@@ -354,6 +390,7 @@ static int on_tickets_changed(sd_event_source *source, const struct inotify_even
 
         (void) source;
         (void) event;
+        r->is_listed = false;
         duty_want(r->core, &recovery_duty, 0);
         return 0;
 }
@@ -381,7 +418,7 @@ int recovery_new(Recovery **ret, Core *c)
         if (!r)
                 return -ENOMEM;
         r->core = c;
-        r->is_blind = watch_tickets(r) < 0;
+        (void) watch_tickets(r); /* it only saves time */
         *ret = r;
         return 0;
 }
@@ -391,6 +428,7 @@ Recovery *recovery_free(Recovery *r)
         if (!r)
                 return NULL;
         (void) sd_event_source_disable_unref(r->watch);
+        strlist_deinit(&r->volumes);
         free(r);
         return NULL;
 }

@@ -41,6 +41,9 @@ int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_e
 
 /* Does what tickets ask of this node: at the start, when they change, and every second while there are some. */
 extern const Duty recovery_duty;
+/* The records of a volume were read or written here: from now on the duty follows its ticket, if it concerns this node.
+ */
+void recovery_note(Core *c, const Ticket *t, const Lease *l);
 /* What that duty needs in Core.recovery. 0 or -ENOMEM. */
 int recovery_new(Recovery **ret, Core *c);
 /* Until it has this function, which is in a room above, no ticket expires. */

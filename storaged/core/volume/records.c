@@ -9,6 +9,9 @@
 
 #include "core/nodes/fenced.h"
 #include "core/storage/twins.h"
+#include "core/volume/alias.h"
+#include "core/volume/lock.h"
+#include "core/volume/migrate.h"
 #include "core/volume/shared-disk.h"
 #include "core/volume/volume.h"
 
@@ -215,8 +218,11 @@ static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, 
         AUTO(freep) VolumeRecords *v = NULL;
         int r = records_new(job_get_core(j), volid, &v, err);
 
+        alias_list_once(volume_locks_are_agreed(job_get_core(j)));
         if (r >= 0)
                 r = job_aside(j, load, v, err);
+        if (r >= 0)
+                recovery_note(job_get_core(j), &v->ticket, &v->lease);
         if (r >= 0 && v->mark.ctime != 0)
                 confirm_mark(j, v);
         if (r >= 0 && load == load_all)
@@ -350,5 +356,6 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);
         r = job_aside(j, store, &s, err);
         fence_deinit(&s.fence);
+        recovery_note(job_get_core(j), &v->ticket, &v->lease);
         return r;
 }

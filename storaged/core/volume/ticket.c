@@ -225,9 +225,12 @@ static int store_files(const char *path, const Ticket *t, json_object *record, c
 
         for (size_t i = 0; i < f.n; i++)
                 is_new &= json_get_uint(f.versions[i], "created", 0) != t->created;
-        for (size_t i = 0; r >= 0 && i < ids.n; i++)
-                if (is_new || alias_find(&f, ids.items[i]))
-                        r = alias_write(path, ALIAS_BY_ID, ids.items[i], record, fence);
+        for (size_t i = 0; r >= 0 && i < ids.n; i++) {
+                const char *id = ids.items[record ? ids.n - 1 - i : i]; /* see alias_list_once() */
+
+                if (is_new || alias_find(&f, id))
+                        r = alias_write(path, ALIAS_BY_ID, id, record, fence);
+        }
         return r;
 }
 

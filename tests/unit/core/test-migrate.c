@@ -36,7 +36,7 @@ void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdat
                        str_eq(step, "prepare") ? "prepared" : "done", str_eq(volid, renewed)) < 0)
                 abort();
         if (how == LOOK_NEWS)
-                duty_want(c, &recovery_duty, 0);
+                recovery_duty.on_event(c, &(DutyEvent) { DUTY_ON_MEMBERS });
         how = LOOK_WELL;
         play_reply(fn, userdata, json, "%s %s to %s", step, volid, target ? target : "-");
 }
@@ -191,7 +191,7 @@ static void recover(const char *calls)
         strbuf_deinit(&play->calls);
         if (!c->recovery)
                 assert_int_equal(recovery_new(&c->recovery, c), 0);
-        duty_want(c, &recovery_duty, 0);
+        recovery_duty.on_event(c, &(DutyEvent) { DUTY_ON_MEMBERS });
         while (sd_event_run(c->event, 0) > 0)
                 ;
         if (c->is_stopping)

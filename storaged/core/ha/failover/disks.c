@@ -2,6 +2,7 @@
 /* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
 #include "core/ha/failover/disks.h"
 
+#include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/fencing/roster.h"
 #include "core/job/each.h"
@@ -142,8 +143,14 @@ static int end_tickets(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        bool is_any_away = false;
+
         (void) e;
-        if (ha_is_used(c))
+        for (size_t i = 0; i < n; i++)
+                is_any_away |= !members[i].is_online;
+        if (is_any_away && ha_is_used(c))
                 duty_want(c, &ha_tickets_duty, 0);
 }
 

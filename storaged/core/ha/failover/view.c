@@ -4,6 +4,7 @@
 
 #include "base/fault.h"
 #include "base/macro.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/fencing/locks.h"
 #include "core/fencing/power.h"
@@ -34,6 +35,7 @@ void ha_view_deinit(HaView *v)
 
 static int load_reports(Core *c, void *data, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
         HaView *v = data;
         const HaPolicy *p = &v->store.policy;
         size_t n_nodes = (size_t) p->n_nodes + 1, n = (size_t) p->n_resources + 1;

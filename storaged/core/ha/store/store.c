@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/ha/store/identity.h"
@@ -120,7 +121,7 @@ static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct stora
         AUTO(freep) char *path = NULL;
         size_t len = 0;
         int r = str_printf(&path, "%s/%s", p->cluster, ha_file_names[file])
-                        ?: fs_read_file(path, RECORD_SIZE_MAX, &s->texts[file], &len);
+                        ?: file_cache_read(path, RECORD_SIZE_MAX, &s->texts[file], &len);
 
         if (r >= 0)
                 r = ha_config_parse(&s->config, file, s->texts[file], len);
@@ -289,6 +290,7 @@ static void report_ignored(const HaStore *s, enum ha_file file)
 static int load(Core *c, void *data, struct storaged_error *err)
 {
         const Loading *l = data;
+        AUTO(file_scan_end) FileScan scan = l->is_off || l->only ? (FileScan) { 0 } : file_scan_begin();
         HaStore *s = l->store;
         int r = l->is_off ? 0 : load_text(&c->paths, s, HA_FILE_RESOURCES, err);
         bool is_done = l->is_off || (l->only && s->config.files[HA_FILE_RESOURCES].n == 0);

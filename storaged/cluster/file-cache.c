@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The cache has a subscription of its own, so that a thread can take the reports without the event loop. The mutex is
+ * never held during a call on the file system.
+ */
+#include "cluster/file-cache.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/strmap.h"
+#include "cluster/watch.h"
+
+#define VERSION_MAX (1u << 20)
+
+/* A file, or the names in a directory, each with a NUL at its end. */
+typedef struct Entry {
+        StrMapEntry by_key;
+        LIST_ENTRY(Entry) others;
+        char *key;  /* its path in the cluster directory; that of a listing ends with a slash */
+        char *data; /* NULL: it does not exist */
+        size_t len;
+} Entry;
+
+static struct {
+        pthread_mutex_t mutex;
+        char *cluster, *socket;
+        int fd;
+        bool is_subscribed; /* clusterfs has confirmed it */
+        uint64_t n_changes;
+        StrMap by_key;
+        LIST_HEAD(, Entry) all;
+} cache = { PTHREAD_MUTEX_INITIALIZER, .fd = -EBADF };
+
+static _Thread_local enum { SCAN_NONE, SCAN_DIRECT, SCAN_CACHED } this_scan;
+
+/* --- under the mutex */
+
+static void drop(Entry *e)
+{
+        if (!e)
+                return;
+        strmap_remove(&cache.by_key, &e->by_key);
+        LIST_REMOVE(e, others);
+        free(e->key);
+        free(e->data);
+        free(e);
+}
+
+static void drop_all(void)
+{
+        for (Entry *next, *e = LIST_FIRST(&cache.all); e; e = next) {
+                next = LIST_NEXT(e, others);
+                drop(e);
+        }
+        cache.n_changes++;
+}
+
+static void drop_changed(void *userdata, const char *path)
+{
+        AUTO(freep) char *key = NULL;
+
+        (void) userdata;
+        cache.is_subscribed |= !path;
+        cache.n_changes++;
+        if (!path || str_printf(&key, "%s/", path) < 0) {
+                drop_all();
+                return;
+        }
+        drop(strmap_get(&cache.by_key, path));
+        drop(strmap_get(&cache.by_key, key));
+        key[strrchr(path, '/') ? strrchr(path, '/') - path + 1 : 0] = '\0';
+        drop(strmap_get(&cache.by_key, key));
+}
+
+static void unsubscribe(void)
+{
+        if (cache.fd >= 0)
+                (void) close(cache.fd);
+        cache.fd = -EBADF;
+        cache.is_subscribed = false;
+        drop_all();
+}
+
+static void take_reports(void)
+{
+        int r = cache.fd >= 0;
+
+        while (r > 0)
+                r = watch_receive(cache.fd, drop_changed, NULL);
+        if (r < 0)
+                unsubscribe();
+}
+
+/* clusterfs reports nothing until it has accepted the connection. An older one never confirms that. */
+static void subscribe(void)
+{
+        static const char request[] = "{\"confirm\":true}";
+
+        if (cache.fd >= 0 || !cache.socket)
+                return;
+        cache.fd = watch_connect(cache.socket);
+        if (cache.fd >= 0 && send(cache.fd, request, strlen(request), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+                unsubscribe();
+}
+
+/* --- scans */
+
+int file_cache_open(const char *cluster, const char *socket)
+{
+        int r;
+
+        (void) pthread_mutex_lock(&cache.mutex);
+        r = str_set(&cache.cluster, cluster) ?: str_set(&cache.socket, socket);
+        (void) pthread_mutex_unlock(&cache.mutex);
+        return r;
+}
+
+void file_cache_close(void)
+{
+        (void) pthread_mutex_lock(&cache.mutex);
+        unsubscribe();
+        strmap_deinit(&cache.by_key);
+        free(TAKE(cache.cluster));
+        free(TAKE(cache.socket));
+        (void) pthread_mutex_unlock(&cache.mutex);
+}
+
+void file_cache_follow(void)
+{
+        (void) pthread_mutex_lock(&cache.mutex);
+        take_reports();
+        (void) pthread_mutex_unlock(&cache.mutex);
+}
+
+/* A clusterfs that hangs reports nothing either, so each scan reads one file. */
+FileScan file_scan_begin(void)
+{
+        AUTO(freep) char *probe = NULL, *text = NULL;
+
+        if (this_scan != SCAN_NONE)
+                return (FileScan) { false };
+        (void) pthread_mutex_lock(&cache.mutex);
+        take_reports();
+        subscribe();
+        if (cache.fd >= 0 && str_printf(&probe, "%s/.version", cache.cluster) < 0)
+                probe = NULL;
+        (void) pthread_mutex_unlock(&cache.mutex);
+        this_scan = probe && fs_read_file(probe, VERSION_MAX, &text, NULL) >= 0 ? SCAN_CACHED : SCAN_DIRECT;
+        file_cache_follow();
+        return (FileScan) { true };
+}
+
+FileScan file_scan_begin_uncached(void)
+{
+        if (this_scan != SCAN_NONE)
+                return (FileScan) { false };
+        this_scan = SCAN_DIRECT;
+        return (FileScan) { true };
+}
+
+void file_scan_end(FileScan *scan)
+{
+        if (scan->is_outermost)
+                this_scan = SCAN_NONE;
+}
+
+/* --- reading */
+
+typedef struct Lookup {
+        char *key; /* NULL: the cache is not used */
+        uint64_t n_changes;
+} Lookup;
+
+static void lookup_deinit(Lookup *l)
+{
+        free(l->key);
+}
+
+static char *copy_data(const char *data, size_t len)
+{
+        char *copy = calloc(1, len + 1);
+
+        return copy && len > 0 ? memcpy(copy, data, len) : copy;
+}
+
+/* 0, -ENOENT or -ENOMEM; 1: it has to be read. */
+static int recall(const char *path, const char *suffix, Lookup *l, char **ret, size_t *ret_len)
+{
+        const char *name;
+        const Entry *e;
+        int r = 1;
+
+        if (this_scan != SCAN_CACHED)
+                return r;
+        (void) pthread_mutex_lock(&cache.mutex);
+        name = cache.is_subscribed ? str_skip(path, cache.cluster) : NULL;
+        if (name && name[0] == '/' && str_printf(&l->key, "%s%s", name + 1, suffix) < 0)
+                r = -ENOMEM;
+        l->n_changes = cache.n_changes;
+        e = strmap_get(&cache.by_key, l->key);
+        if (e) {
+                *ret_len = e->len;
+                r = !e->data ? -ENOENT : (*ret = copy_data(e->data, e->len)) ? 0 : -ENOMEM;
+        }
+        (void) pthread_mutex_unlock(&cache.mutex);
+        return r;
+}
+
+/* If another thread has taken a report meanwhile, it may have been about this file. */
+static void remember(Lookup *l, int result, const char *data, size_t len)
+{
+        Entry *e;
+
+        if (!l->key || (result < 0 && result != -ENOENT))
+                return;
+        (void) pthread_mutex_lock(&cache.mutex);
+        e = l->n_changes == cache.n_changes && !strmap_get(&cache.by_key, l->key) ? calloc(1, sizeof(*e)) : NULL;
+        if (e) {
+                *e = (Entry) { .key = TAKE(l->key), .data = result < 0 ? NULL : copy_data(data, len), .len = len };
+                strmap_add(&cache.by_key, &e->by_key, e->key, e);
+                LIST_INSERT_HEAD(&cache.all, e, others);
+                if (result >= 0 && !e->data)
+                        drop(e);
+        }
+        (void) pthread_mutex_unlock(&cache.mutex);
+}
+
+int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len)
+{
+        AUTO(lookup_deinit) Lookup l = { 0 };
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r = recall(path, "", &l, &text, &len);
+
+        if (r > 0) {
+                r = fs_read_file(path, max, &text, &len);
+                remember(&l, r, text, len);
+        }
+        if (r < 0 || len > max)
+                return r < 0 ? r : -EFBIG;
+        *ret = TAKE(text);
+        if (ret_len)
+                *ret_len = len;
+        return 0;
+}
+
+int file_cache_list(const char *path, StrList *ret)
+{
+        AUTO(strbuf_deinit) StrBuf joined = STRBUF_INIT;
+        AUTO(lookup_deinit) Lookup l = { 0 };
+        AUTO(freep) char *names = NULL;
+        size_t len = 0, first = ret->n;
+        int r = recall(path, "/", &l, &names, &len);
+
+        for (size_t at = 0; r == 0 && at < len; at += strlen(names + at) + 1)
+                r = strlist_adds(ret, names + at);
+        if (r <= 0)
+                return r;
+        r = fs_list_dir(path, ret);
+        for (size_t i = first; l.key && i < ret->n; i++)
+                strbuf_add(&joined, ret->items[i], strlen(ret->items[i]) + 1);
+        remember(&l, strbuf_error(&joined) ?: r, joined.data, joined.len);
+        return r;
+}
