@@ -120,20 +120,21 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
 
 /*
  * Runs the pass that reads the copy, and compares its checksum with that of the pass that has read the source. If that
- * has written the copy, it has read most of it back already.
+ * has written the copy, it has read most of it back already, or all that it has changed.
  */
 static int verify(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share, struct storaged_error *err)
 {
-        const char *expected = json_get_string(source->answer, "checksum"), *found;
+        const char *expected = json_get_string(source->answer, "checksum"),
+                   *found = json_get_string(source->answer, "found");
         int r;
 
         if (json_get(source->answer, "resume"))
                 copy->args = move_with(copy->args, "resume", json_object_get(json_get(source->answer, "resume")));
         move_reach(j, copy->move, PHASE_VERIFY, share);
-        r = pass_run(j, copy, err);
+        r = found ? 0 : pass_run(j, copy, err);
         if (r < 0)
                 return r;
-        found = json_get_string(copy->answer, "checksum");
+        found = found ?: json_get_string(copy->answer, "checksum");
         if (!found || !str_eq(found, expected))
                 return error_set(err, -EIO, "the copy '%s' has checksum %s instead of %s: check storage '%s'", d->to,
                                  found ? found : "none", expected, copy->storage);
@@ -220,7 +221,7 @@ static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
                 p->args = move_with(p->args, "volume", json_object_new_string(strchr(d->to, ':') + 1));
 }
 
-static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct storaged_error *err)
+static int copy_state(Job *j, Move *m, MoveDisk *d, size_t state, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass write = { .move = m, .op = "copy", .snapshot = get_state_name(d, state) };
         AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
@@ -229,6 +230,8 @@ static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct s
         write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
         write.args = move_with(write.args, "read-back", json_object_new_boolean(!m->spec->skip_verify));
         read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
+        if (state > 0)
+                write.args = move_with(write.args, "since", json_object_new_string(d->copied_layers));
         offer_volume(d, &write, true);
         offer_volume(d, &read, false);
         /* A raw file or device has no header that its plugin would have to check. */
@@ -242,6 +245,8 @@ static int copy_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct s
                 write.args = move_with(write.args, "most", json_object_new_uint64(d->source.stat.size));
         move_reach(j, m, PHASE_COPY, get_share(d, state));
         r = pass_run(j, &write, err);
+        (void) snprintf(d->copied_layers, sizeof(d->copied_layers), "%s",
+                        json_get_string(write.answer, "layers") ?: "");
         if (r >= 0)
                 r = move_check_fault(fault_point("move.copied"), err);
         if (r >= 0 && !m->spec->skip_verify)

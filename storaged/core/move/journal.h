@@ -6,6 +6,7 @@
  */
 #include <assert.h>
 
+#include "base/digest.h"
 #include "core/move/plan.h"
 #include "core/storage/limit.h"
 
@@ -48,10 +49,11 @@ typedef struct MoveDisk {
         char *id; /* at most 16 letters and digits, unique: for names of volumes, jobs and nodes */
         char *from, *from_path;
         Source source;
-        MovePlan plan;                  /* its size is what the guest sees */
-        bool was_active;                /* the source had a lease */
-        char *temporary, *to, *to_path; /* see target.c */
-        uint64_t to_size;               /* the target may have been rounded up */
+        MovePlan plan;                       /* its size is what the guest sees */
+        bool was_active;                     /* the source had a lease */
+        char *temporary, *to, *to_path;      /* see target.c */
+        char copied_layers[DIGEST_SHA1_HEX]; /* of the last state that was copied; not in the journal */
+        uint64_t to_size;                    /* the target may have been rounded up */
         bool is_marked;
         DriverNotes notes;
         enum move_side live;

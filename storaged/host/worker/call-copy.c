@@ -4,6 +4,9 @@
  * target, it gives that the same content. With "read-back" it also begins to verify the target, and replies how far it
  * got; a second call without a target takes that as "resume", and replies with the checksum of the whole. With
  * "volume", the plugin opens the target, or else the source, if it can.
+ *
+ * The reply's "layers" names the source's files. If the next state is those files with one more on top, "since" limits
+ * the copy to what that layer has. Only this call knows where that is, so it reads the target back itself.
  */
 #include "host/worker/call.h"
 
@@ -11,17 +14,21 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
+static void add_checksum(StrBuf *b, const char *key, const CopySum *sum)
 {
         char text[17];
 
         (void) snprintf(text, sizeof(text), "%016" PRIx64, sum->checksum);
-        call_add_text(b, "checksum", text);
+        call_add_text(b, key, text);
+}
+
+void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
+{
+        add_checksum(b, "checksum", sum);
         jsonw_key(b, "resume");
         jsonw_object_begin(b);
         call_add_uint(b, "offset", read_back->offset);
-        (void) snprintf(text, sizeof(text), "%016" PRIx64, read_back->checksum);
-        call_add_text(b, "checksum", text);
+        add_checksum(b, "checksum", read_back);
         jsonw_object_end(b);
 }
 
@@ -68,6 +75,25 @@ static int copy_stream(Call *c, struct storaged_stream *stream, Copy *copy)
         return r >= 0 && stream->received < stream->bytes ? error_set(c->err, -EPIPE, "the stream ended too early") : r;
 }
 
+/* A new qemu-nbd has none of the target's tables in memory. */
+static int read_changes_back(Call *c, json_object *side, const Copy *written, CopySum *ret)
+{
+        Copy copy = { .source = written->target,
+                      .grain = COPY_BLOCK,
+                      .wants_checksum = true,
+                      .changed = written->changed,
+                      .mapped = written->mapped };
+        int r;
+
+        disk_close(copy.source);
+        r = open_side(c, side, NULL, false, copy.source);
+        c->target->transfer->peer = -1; /* the exporter has ended */
+        if (r >= 0)
+                r = transfer_run(c->target->transfer, &copy, c->err);
+        *ret = copy.sum;
+        return r;
+}
+
 /* `own` is the target, or else the source; or NULL. */
 static int run_copy(void *userdata, const struct storaged_disk *own)
 {
@@ -77,6 +103,7 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
         AUTO(disk_close) Disk source = DISK_INIT, target = DISK_INIT;
         uint64_t live_size = json_get_uint(c->args, "live-size", 0);
         struct storaged_stream stream;
+        CopySum found = { 0 };
         Copy copy = { .source = &source,
                       .target = to ? &target : NULL,
                       .grain = COPY_BLOCK,
@@ -87,6 +114,7 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
                                strtoull(json_get_string(resume, "checksum") ?: "0", NULL, 16) } };
         int r;
 
+        c->target->transfer->since = json_get_string(c->args, "since");
         source.is_shared = target.is_shared = live_size > 0;
         r = from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream);
         if (r >= 0 && !from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))
@@ -100,9 +128,14 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
                 r = open_target(c, to, own, &copy);
         if (r >= 0)
                 r = from ? transfer_run(c->target->transfer, &copy, c->err) : copy_stream(c, &stream, &copy);
+        if (r >= 0 && copy.changed && copy.wants_read_back)
+                r = read_changes_back(c, to, &copy, &found);
         if (r < 0)
                 return r;
         jsonw_object_begin(c->reply);
+        call_add_text(c->reply, "layers", c->target->transfer->offer.layers);
+        if (copy.changed && copy.wants_read_back)
+                add_checksum(c->reply, "found", &found);
         call_add_sums(c->reply, &copy.sum, &copy.read_back);
         jsonw_object_end(c->reply);
         return 0;

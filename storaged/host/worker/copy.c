@@ -60,6 +60,7 @@ struct Pass {
 
         pthread_mutex_t take_mutex; /* for these and for reading a stream; taken before the engine's */
         DiskRun source_run, target_run;
+        uint64_t change_end;
 
         /* changed with both mutexes */
         uint64_t next, end;
@@ -183,14 +184,41 @@ static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret
         return r;
 }
 
+static bool is_changed(const Copy *c, uint64_t offset)
+{
+        uint64_t block = offset / COPY_BLOCK;
+
+        return !c->changed || offset >= c->mapped || (c->changed[block / NBBY] >> block % NBBY & 1);
+}
+
+/* How far the blocks are like the one at `offset`. Called with take_mutex. */
+static uint64_t find_change_end(Pass *p, uint64_t offset)
+{
+        const Copy *c = p->engine->copy;
+
+        if (!c->changed || offset >= c->mapped)
+                return UINT64_MAX;
+        if (offset >= p->change_end)
+                for (p->change_end = offset;
+                     p->change_end < c->mapped && is_changed(c, p->change_end) == is_changed(c, offset);)
+                        p->change_end += COPY_BLOCK;
+        return p->change_end;
+}
+
 static int cut_piece(Pass *p, Piece *k)
 {
         const Engine *e = p->engine;
         bool is_offloaded = p->target && e->offload != OFFLOAD_NONE;
         uint64_t most = is_offloaded && e->has_offloaded && get_rate(e) == 0 ? OFFLOAD_MAX : DISK_CHUNK;
         uint64_t at = p->next, end, hole_end, zeroes_end = 0, chunk_end = at - at % DISK_CHUNK + DISK_CHUNK;
-        int r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
+        uint64_t limit = MIN(find_change_end(p, at), p->end);
+        int r;
 
+        if (!is_changed(e->copy, at)) {
+                *k = (Piece) { PIECE_SKIPPED, at, limit - at };
+                return 0;
+        }
+        r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
         if (r >= 0)
                 r = find_target_zeroes(p, at, &zeroes_end);
         if (r < 0)
@@ -203,9 +231,9 @@ static int cut_piece(Pass *p, Piece *k)
                 end = MIN(hole_end, zeroes_end > at ? zeroes_end : chunk_end);
         } else {
                 k->kind = is_offloaded ? PIECE_OFFLOADED : PIECE_DATA;
-                r = find_data_end(p, at, MIN(chunk_end - DISK_CHUNK + most, p->end), &end);
+                r = find_data_end(p, at, MIN(chunk_end - DISK_CHUNK + most, limit), &end);
         }
-        end = MIN(end, p->end);
+        end = MIN(end, limit);
         k->n = end - at;
         k->is_target_zero = zeroes_end >= end;
         return r;
@@ -294,13 +322,19 @@ static int take_piece(Thread *t, Piece *k)
 
 /* --- the work on a piece */
 
+/* Where it is known what has changed, comparing would cost more than it saves. */
+static bool is_compared(const Copy *c)
+{
+        return c->content == COPY_TO_EARLIER && !c->changed;
+}
+
 static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
 {
         const Copy *c = t->pass->engine->copy;
 
         if (k->is_target_zero)
                 return !bytes_are_zero(t->data + at, n);
-        return c->content != COPY_TO_EARLIER || memcmp(t->data + at, t->old + at, n) != 0;
+        return !is_compared(c) || memcmp(t->data + at, t->old + at, n) != 0;
 }
 
 /* With the mutex, because the plugin talks to the daemon on the socket that also carries the progress. */
@@ -345,7 +379,7 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
 
         if (!bytes_are_zero(t->data + part, n - part))
                 return fail(e, -EFBIG, NULL, true, offset);
-        if (e->copy->content == COPY_TO_EARLIER && !k->is_target_zero)
+        if (is_compared(e->copy) && !k->is_target_zero)
                 r = d->ops->read(d, t->old, part, offset);
         /* The end comes last, so that a growing file does not look complete before it is. */
         if (r >= 0 && (d->is_sequential || offset + n >= d->size))
@@ -502,7 +536,7 @@ static uint8_t *buffer_new(void)
 /* Starts up to n threads. */
 static void pass_start(Pass *p, size_t n)
 {
-        bool needs_old = p->target && p->engine->copy->content == COPY_TO_EARLIER;
+        bool needs_old = p->target && is_compared(p->engine->copy);
 
         for (; p->n_threads < n; p->n_threads++) {
                 Thread *t = &p->threads[p->n_threads];
@@ -542,11 +576,11 @@ static void engine_run(Engine *e)
 {
         Copy *c = e->copy;
 
-        pass_start(&e->write, c->content == COPY_TO_EARLIER ? THREADS / 2 : THREADS);
+        pass_start(&e->write, is_compared(c) ? THREADS / 2 : THREADS);
         if (e->write.n_threads == 0)
                 (void) fail(e, -ENOMEM, NULL, false, 0);
         /* QEMU would answer from the tables in its memory, and not from those on the storage. */
-        if (c->wants_read_back && c->target && c->target->ops->flush && !c->target->has_metadata &&
+        if (c->wants_read_back && !c->changed && c->target && c->target->ops->flush && !c->target->has_metadata &&
             c->target->size > FLUSH_EVERY && c->target->size < DISK_ENDLESS)
                 pass_start(&e->check, THREADS_READING_BACK);
         pass_join(&e->write);

@@ -35,7 +35,11 @@ typedef struct Copy {
         bool skips_zeroes;    /* zeroes from a plain stream don't count for the rate unless they are written */
         bool wants_checksum;  /* of the source, into `sum` */
         bool wants_read_back; /* of the target, as far as that is possible while it is written */
-        CopySum sum;          /* the copy begins at its offset; with a checksum, that is a multiple of COPY_BLOCK */
+        /* Or NULL. A bit for each COPY_BLOCK of the first `mapped` bytes: without it, the block is neither read nor
+         * summed. */
+        const uint8_t *changed;
+        uint64_t mapped;
+        CopySum sum; /* the copy begins at its offset; with a checksum, that is a multiple of COPY_BLOCK */
 
         /* results */
         CopySum read_back;

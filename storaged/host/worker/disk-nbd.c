@@ -132,6 +132,50 @@ bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX])
         return ret[0] == '/';
 }
 
+typedef struct LayerMap {
+        uint8_t *bits;
+        size_t block;
+        uint64_t done, size;
+} LayerMap;
+
+/* The depth is 1 in the top layer, and 0 where no layer has anything. */
+static int on_depths(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
+{
+        LayerMap *m = userdata;
+
+        (void) context, (void) error;
+        for (size_t i = 0; i + 1 < n && offset == m->done && offset < m->size; i += 2) {
+                offset = m->done = MIN(offset + entries[i], m->size);
+                for (uint64_t at = (offset - MIN(entries[i], offset)) / m->block;
+                     entries[i + 1] < 2 && at * m->block < offset; at++)
+                        m->bits[at / NBBY] |= (uint8_t) (1u << at % NBBY);
+        }
+        return 0;
+}
+
+uint8_t *disk_map_top_layer(const Disk *d, size_t block)
+{
+        char socket[DISK_SOCKET_MAX];
+        struct nbd_handle *h = disk_get_socket(d, socket) ? nbd.create() : NULL;
+        AUTO(freep) uint8_t *bits = h ? calloc(d->size / block / NBBY + 1, 1) : NULL;
+        LayerMap m = { bits, block, .size = d->size };
+        bool goes_on =
+                bits && nbd.add_meta_context(h, "qemu:allocation-depth") >= 0 && nbd.connect_unix(h, socket) >= 0;
+
+        while (goes_on && m.done < m.size) {
+                uint64_t at = m.done;
+
+                goes_on = nbd.block_status(h, MIN(m.size - at, EXTENT_MAX), at,
+                                           (nbd_extent_callback) { .callback = on_depths, .user_data = &m }, 0) >= 0 &&
+                          m.done > at;
+        }
+        if (h) {
+                (void) nbd.shutdown(h, 0);
+                nbd.close(h);
+        }
+        return goes_on ? TAKE(bits) : NULL;
+}
+
 /* One connection is enough to work with. */
 static void add_connections(Disk *d)
 {
@@ -174,13 +218,17 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
-        const char *argv[14] = { "env", d->name[0] == '/' ? KEEP_BUFFERS : FREE_BUFFERS, "qemu-nbd", "--shared=8",
+        const char *argv[15] = { "env",
+                                 d->name[0] == '/' ? KEEP_BUFFERS : FREE_BUFFERS,
+                                 "qemu-nbd",
+                                 "--shared=9",
+                                 "--allocation-depth",
                                  is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
-        size_t n = 5;
+        size_t n = 6;
         int r = libnbd_load(err);
 
-        _Static_assert(2 * DISK_CONNECTIONS <= 8, "two workers may be connected");
+        _Static_assert(2 * DISK_CONNECTIONS + 1 <= 9, "two workers may be connected, and one may map the image");
         if (r < 0)
                 return r;
         /* It may be opened for a check. What a plugin exports may be a template in the cache of running guests. */

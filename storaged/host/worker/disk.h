@@ -107,6 +107,11 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
                     struct storaged_error *err);
 /* The socket by which one more process can read an open image. False: it has none. */
 bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
+/*
+ * A bit for each `block` of an image, set unless all of it shows through from a backing file. The caller frees it.
+ * NULL: that is not known.
+ */
+uint8_t *disk_map_top_layer(const Disk *d, size_t block);
 /* Connects to such a socket. */
 int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err);
 

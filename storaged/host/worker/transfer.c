@@ -21,9 +21,12 @@
 #include <storaged/cleanup.h>
 
 #include "base/fs.h"
+#include "base/str.h"
+#include "wire/json.h"
 #include "wire/protocol/frame.h"
 
-#define OFFER_MARK UINT64_MAX /* in the place of the size, where it is invalid */
+#define OFFER_MARK UINT64_MAX  /* in the place of the size, where it is invalid */
+#define QCOW2_BACKING_OFFSET 8 /* of the backing file name's offset, which its length follows */
 #define POLL_MSEC 100
 #define RELEASE_MSEC 2000        /* less than a cancelled worker has before it is killed */
 #define FILE_GRAIN 4096u         /* the smallest hole in an exported file */
@@ -46,6 +49,7 @@ void transfer_reset(Transfer *t)
         CopyControl control = t->control;
 
         closep(&t->offered_fd);
+        free(t->changed);
         transfer_init(t, t->host, &control);
 }
 
@@ -115,6 +119,58 @@ static int send_size(const struct storaged_stream *s, uint64_t bytes)
         return fs_write_all(s->fd, &bytes, sizeof(bytes));
 }
 
+static void digest_layers(json_object *top, char ret[static DIGEST_SHA1_HEX])
+{
+        AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+
+        for (json_object *layer = top; layer; layer = json_get(layer, "backing")) {
+                const char *name = json_get_string(json_get(layer, "file"), "filename");
+
+                if (!name)
+                        return;
+                strbuf_add(&names, name, strlen(name) + 1);
+        }
+        if (top && strbuf_error(&names) >= 0)
+                digest_sha1_hex(names.data, names.len, ret);
+}
+
+/* QEMU follows the headers of such an image, so the name of its first file stands for all. */
+static void describe_by_header(const char *path, Offer *offer)
+{
+        AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        AUTO(freep) char *header = aligned_alloc(DISK_ALIGNMENT, DISK_ALIGNMENT), *lower = NULL;
+        AUTO(disk_close) Disk file = DISK_INIT;
+        uint64_t at;
+        uint32_t len;
+
+        digest_sha1_hex(path, strlen(path), offer->layers);
+        if (!header || fd < 0 || disk_open_fd(&file, path, fd, 0, NULL) < 0 ||
+            file.ops->read(&file, header, DISK_ALIGNMENT, 0) < 0)
+                return;
+        memcpy(&at, header + QCOW2_BACKING_OFFSET, sizeof(at));
+        memcpy(&len, header + QCOW2_BACKING_OFFSET + sizeof(at), sizeof(len));
+        at = be64toh(at);
+        len = be32toh(len);
+        if (at > 0 && at < DISK_ALIGNMENT && len <= DISK_ALIGNMENT - at &&
+            str_printf(&lower, "%.*s%.*s", header[at] == '/' ? 0 : (int) (strrchr(path, '/') + 1 - path), path,
+                       (int) len, header + at) >= 0)
+                digest_sha1_hex(lower, strlen(lower), offer->lower_layers);
+}
+
+/* An internal snapshot is in the same files as the other states. */
+static void describe_layers(const struct storaged_disk *disk, Offer *offer)
+{
+        const char *image = disk && disk->image && !disk->snapshot ? disk->image : "", *text = str_skip(image, "json:");
+        AUTO_JSON *graph = NULL;
+
+        if (image[0] == '/' && str_eq(disk->format, "qcow2"))
+                describe_by_header(image, offer);
+        if (!text || json_parse(text, strlen(text), &graph) < 0)
+                return;
+        digest_layers(graph, offer->layers);
+        digest_layers(json_get(graph, "backing"), offer->lower_layers);
+}
+
 /* Returns the answer. */
 static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
 {
@@ -127,6 +183,7 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
         (void) snprintf(offer.name, sizeof(offer.name), "%s", source->name ?: "");
         if (s->origin && strlen(s->origin) < sizeof(offer.origin))
                 memcpy(offer.origin, s->origin, strlen(s->origin));
+        describe_layers(source->plugin, &offer);
         if (!disk_get_socket(source, offer.socket))
                 offer.socket[0] = '\0';
         if (r >= 0)
@@ -207,6 +264,7 @@ static int receive_offer(Transfer *t, struct storaged_stream *s, struct storaged
         t->offer = packet.offer;
         t->offer.name[sizeof(t->offer.name) - 1] = t->offer.origin[sizeof(t->offer.origin) - 1] = '\0';
         t->offer.socket[sizeof(t->offer.socket) - 1] = '\0';
+        t->offer.layers[DIGEST_SHA1_HEX - 1] = t->offer.lower_layers[DIGEST_SHA1_HEX - 1] = '\0';
         s->bytes = t->offer.bytes;
         s->origin = t->offer.origin[0] ? t->offer.origin : NULL;
         return 0;
@@ -290,6 +348,10 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
         s->received = source.size;
         if (r < 0 || (most < DISK_ENDLESS && roundup(source.size, 512) < most))
                 return r; /* a file that is too short is not worth copying */
+        if (t->since && *t->since && str_eq(t->since, t->offer.lower_layers) && c->content == COPY_TO_EARLIER) {
+                c->changed = t->changed = disk_map_top_layer(&source, COPY_BLOCK);
+                c->mapped = source.size - source.size % COPY_BLOCK; /* the target may have older data behind its end */
+        }
         c->source = &source;
         c->total = s->bytes;
         r = transfer_run(t, c, err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The stream of one call, and the host's services for it: stream_send, stream_open and stream_receive. */
+#include "base/digest.h"
 #include "host/worker/copy.h"
 
 /* What an exporter tells an importer on the same node, instead of the stream's size. */
@@ -8,6 +9,8 @@ typedef struct Offer {
         uint64_t bytes, length; /* what the stream would announce, and what would follow */
         char name[256], origin[512];
         char socket[DISK_SOCKET_MAX]; /* of its qemu-nbd; or "" */
+        /* Digests of the names of an image's files, with and without its top layer; or "". */
+        char layers[DIGEST_SHA1_HEX], lower_layers[DIGEST_SHA1_HEX];
 } Offer;
 
 typedef struct Transfer {
@@ -19,7 +22,9 @@ typedef struct Transfer {
         bool wants_read_back;
         bool locks_source; /* an offered file must have no writer */
         int peer;          /* borrowed; the transfer stops if this connection ends. -1: none */
+        const char *since; /* or NULL. The target has the content of the offer that had these layers */
 
+        uint8_t *changed; /* since then, if that is known; see Copy */
         bool has_offer;
         Offer offer;
         int offered_fd;

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A moved volume is what its source was: its data, thinness, encryption, cache mode, name and attributes."""
+import hashlib
 import os
 import pathlib
 import signal
@@ -8,7 +9,7 @@ import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DaemonTest, MiB, main, needs_program, needs_root, run, wait_until
+from harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
 from moving import LOG, Moving, Writer
 from qemuguest import PATIENCE, QEMU
 
@@ -70,6 +71,33 @@ class Stopped(Case):
         self.d.pvesm("snapshot", volume, "later")  # now it is in a lower file
         self.assertEqual(self.plan(volume)["c2"].get("code"), "snapshots")
         self.same(self.read(self.move(volume, "c2", drop_snapshots=1)), self.read(volume))
+
+    def test_a_chain_is_read_by_its_layers(self):
+        self.add_dirs("c1", "c2", snapshot_as_volume_chain=1, preallocation="off")
+        volume = self.d.alloc("c1", size="64M", format="qcow2")
+        states, changes = {}, ("write -P 7 0 48M", "write -P 1 1M 4k", "write -z 2M 8M", "discard 16M 4M", "write -P 2 63M 1M", "flush")
+        for i, change in enumerate(changes):
+            self.qemu("qemu-io", "-f", "qcow2", "-d", "unmap", "-c", change, self.d.path(volume))
+            states[f"day{i}"] = hashlib.sha1(self.read(volume)).digest()
+            self.d.pvesm("snapshot", volume, f"day{i}")
+
+        def count_read():
+            pids = [self.d.pid, *(pid for pid, *_ in children_of(self.d.pid))]
+            return sum(int(pathlib.Path(f"/proc/{pid}/io").read_text().split("read_bytes:")[1].split()[0]) for pid in pids)
+        before = count_read()
+        moved = self.move(volume, "c2")
+        wait_until(lambda: count_read() - before >= 48 * MiB, "the workers' reads are counted")
+        self.assertLess(count_read() - before, 4 * 48 * MiB, "twice the data, and the images' tables")
+        self.assertEqual({name: hashlib.sha1(self.read(moved, name)).digest() for name in states}, states)
+
+    def test_a_layer_that_was_shrunk_hides_what_lay_behind_its_end(self):
+        self.add_dirs("c1", "c2", snapshot_as_volume_chain=1, preallocation="off")
+        volume = self.d.alloc("c1", size="8M", format="qcow2")
+        self.qemu("qemu-io", "-c", "write -P 7 0 8M", self.d.path(volume))
+        for name, size in ("large", 4 * MiB + 4096), ("small", 8 * MiB):
+            self.d.pvesm("snapshot", volume, name)
+            self.qemu("qemu-img", "resize", "--shrink", self.d.path(volume), str(size))
+        self.same(self.read(self.move(volume, "c2")), self.read(volume))
 
     def test_plan_counts_chains_templates_and_preallocation(self):
         self.add_dirs("c1", "c2", snapshot_as_volume_chain=1)
