@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The cache has a subscription of its own, so that a thread can take the reports without the event loop. The mutex is
  * never held during a call on the file system.

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
  * The files of clusterfs in memory, for work that reads many of them again and again. clusterfs reports each change

@@ -362,6 +362,15 @@ class Bench:
     def failover_tuned(self):
         self.failover("token 1000 ms, watchdog 7 s", is_tuned=True)
 
+    def scale(self, part="Size"):
+        program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "scale_figures.py")
+        env = {**os.environ, "GUESTS": "300" if self.quick else "3000"}
+        for line in subprocess.run([sys.executable, program, part], env=env, stdout=subprocess.PIPE, text=True, check=False).stdout.splitlines():
+            record(**json.loads(line)) if line.startswith("{") else print(line)
+
+    def sick(self):
+        self.scale("Sick")
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -391,7 +400,7 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "thin", "mirror", "guestmigrate", "failover", "failover20", "failover_tuned"]
+             "login", "lvm", "rbd", "copy", "copylab", "thin", "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

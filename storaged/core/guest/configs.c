@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The texts are kept in memory. pmxcfs and clusterfs count changes in .version, and give each guest a version in
  * .vmlist, so only what has changed is read. That happens in small batches, because leases wait for the same thread. A

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A status must not wait for the cluster directory, so the leases are read when the members change. An offline node
  * gets no new ones, so after that a lease is read again only if it may have been taken over.

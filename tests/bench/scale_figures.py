@@ -1,0 +1,94 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What everyday work costs among 30 guests and among 3000, and beside a sick node. With $PMXCFS, the former on that program.
+
+It needs namespaces of its own, so bench.py runs it as a program and reads its lines of JSON.
+"""
+import json
+import os
+import statistics
+import sys
+import time
+from collections.abc import Callable
+from typing import Any
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import main
+from populated import GuestNode, PmxcfsNode, Populated
+
+FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
+TURNS = 5
+IDLE_S = 21  # two of the longest period
+
+
+def record(name: str, unit: str, value: float, target: float | None = None) -> None:
+    print(json.dumps({"name": name, "unit": unit, "values": [value], "target": target}), flush=True)
+
+
+class Size(Populated):  # type: ignore[misc]
+    node_class = PmxcfsNode if os.environ.get("PMXCFS") else GuestNode
+
+    def read_cpu_ms(self) -> float:
+        pids = [pid for n in self.nodes for pid in (n.d.pid, n.fs.pid)]
+        return 1000 * sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+    def measure_migration(self) -> float:
+        """The processor time of all storaged and their file systems."""
+        turns = []
+        for source, target in [(self.n1, self.n2), (self.n2, self.n1)] * TURNS:
+            before = self.read_cpu_ms()
+            source.qm_migrate(1000, target)
+            turns.append(self.read_cpu_ms() - before)
+        return statistics.median(turns)
+
+    def count(self, what: str, target: int, work: Callable[[], Any], *nodes: GuestNode) -> None:
+        with self.counting(*nodes) as counts:
+            work()
+        record(f"scale: {what}, {MANY} guests", "operations", sum(c["operations"] for c in counts.values()), target)
+
+    def test_size(self) -> None:
+        n1, n2, n3 = self.nodes
+        self.populate(FEW)
+        few = self.measure_migration()
+        self.populate(MANY)
+        many = self.measure_migration()
+        record(f"scale: a migration, {FEW} guests", "CPU ms", few)
+        record(f"scale: a migration, {MANY} guests, relative to that", "", many / few, 2)
+        self.count("a stop", 10, lambda: n1.qm_stop(1000), n1)
+        self.count("a start", 10, lambda: n1.qm_start(1000), n1)
+        self.count("a migration", 100, lambda: n1.qm_migrate(1000, n2), n1, n2)
+        self.count("a migration, on a third node", 0, lambda: n2.qm_migrate(1000, n1), n3)
+        volume = n1.d.alloc("sh", 900)
+        self.count("free", 30, lambda: n1.free(volume), n1)
+        self.lose(n3)
+
+        def take_over(vmids: range) -> None:
+            for vmid in vmids:
+                n1.take_config(vmid, n3)
+                n1.qm_start(vmid)
+        take_over(range(1002, 1003))  # waits until the node counts as gone
+        self.count("taking over 100 volumes", 2000, lambda: take_over(range(1005, 1155, 3)), n1, n2)
+        with self.counting(n1, n2) as counts:
+            time.sleep(IDLE_S)
+        record(f"scale: idle with a node down, {MANY} guests", "listings", sum(c["listings"] for c in counts.values()), 0)
+
+
+class Sick(Populated):  # type: ignore[misc]
+    def measure(self, sickness: Callable[[Populated], None]) -> None:
+        self.populate(6)
+        usual = [self.work() for _ in range(TURNS)]
+        sickness(self)
+        sick = [self.work() for _ in range(TURNS)]
+
+        def median(turns: list[dict[str, float]], what: str) -> float:
+            return statistics.median(turn[what] for turn in turns)
+        name = "sick: a node that " + sickness.__name__.replace("_", " ")
+        record(f"{name}: start, stop, migrate", "times", max(median(sick, w) / median(usual, w) for w in ("start", "stop", "migrate")), 1.5)
+        record(f"{name}: the rest, at worst", "s more", max(turn[w] - median(usual, w) for turn in sick for w in turn), 3)
+
+
+for one in Populated.SICKNESSES:
+    setattr(Sick, f"test_{one.__name__}", lambda self, sickness=one: self.measure(sickness))
+
+if __name__ == "__main__":
+    main(namespace=True)

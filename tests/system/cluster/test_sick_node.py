@@ -1,0 +1,29 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Whatever one node suffers, the guests and volumes of the others don't wait for it."""
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from clusterfs import clusterfs_is_possible
+from harness import main
+from populated import Populated, disks
+
+NO_TIMEOUT = 20  # seconds: less than any wait for a lock or a node. tests/bench/scale_figures.py measures the times
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, corosync and /dev/fuse")
+class SickNode(Populated):
+    def check(self, sickness):
+        self.populate(6)
+        sickness(self)
+        self.assertEqual({what: s for what, s in self.work().items() if s > NO_TIMEOUT}, {})
+        self.assertIn("n3", self.n1.d.pvesm("free", disks(1005)[0], check=False).err, "what may be in use there stays")
+
+
+for one in Populated.SICKNESSES:
+    setattr(SickNode, f"test_a_node_that_{one.__name__}", lambda self, sickness=one: self.check(sickness))
+
+if __name__ == "__main__":
+    main(namespace=True)
