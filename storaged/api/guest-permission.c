@@ -45,7 +45,7 @@ static int read_guests(Job *j, void *data, json_object **ret, struct storaged_er
 
         (void) ret;
         return s->is_local ? job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &s->guests, err)
-                           : job_inventory_of_online_nodes(j, &s->guests, err);
+                           : job_inventory_of_online_nodes(j, request_get(s->request, "guest"), &s->guests, err);
 }
 
 static void on_guests(void *userdata, const Reply *reply, const struct storaged_error *err)

@@ -119,6 +119,7 @@ struct Core {
         bool has_renewal_failed;                    /* core/members/renewal.c: the last attempt left work to do */
         VolumeHold *holds;                          /* core/volume/hold.c */
         json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
+        json_object *announced;                     /* core/hook/hook.c: when libvirt has announced a guest, by UUID */
         Recovery *recovery;                         /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s;        /* DaemonOptions */
         unsigned stall_wait_s;                      /* likewise */

@@ -720,6 +720,7 @@ Core *daemon_free(Core *c)
         thin_end_watch(c);
         guest_agents_end(c);
         inventory_end(c);
+        json_object_put(TAKE(c->announced));
         login_close(c);
         cluster_files_close(c);
         ignored_forget_all();

@@ -45,6 +45,7 @@ static void list_guests(Request *r)
 {
         InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
 
+        q.name = request_get(r, "name");
         q.with_others = params_get_bool(&r->params, "others", false) &&
                         access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", r->core->node);
         for (size_t i = 0; inventory_depths[i]; i++)
@@ -131,6 +132,9 @@ static void update_policy(Request *r)
 
 static const ParamSpec list_params[] = {
         { .name = "volume", .max_length = 1024, .description = "Only the guests that need this volume." },
+        { .name = "name",
+          .max_length = 255,
+          .description = "Wait for libvirtd only if it has a guest with this name, id or UUID." },
         { .name = "depth",
           .type = PARAM_ENUM,
           .values = inventory_depths,

@@ -14,6 +14,7 @@
 #include "core/guest/domain.h"
 #include "core/guest/places.h"
 #include "core/guest/volumes.h"
+#include "core/volume/held.h"
 #include "core/volume/managed.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
@@ -246,9 +247,11 @@ static int follow_volume(Job *j, enum volume_op op, const char *volid, struct st
         AUTO_JSON *args = TEXTS("follow", "1");
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .args = args, .is_part = true };
+        int r = args ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
 
-        return args ? volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err)
-                    : error_oom(err);
+        if (r >= 0 && op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
+                return job_held_drop_followed(j, volid, err);
+        return r < 0 ? r : job_volume(j, &call, NULL, err);
 }
 
 /* 1 or 0. On a storage that is not managed, Proxmox VE would migrate the guest without its lease. */

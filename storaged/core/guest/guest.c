@@ -92,12 +92,14 @@ static int list_run(Job *j, void *query, json_object **ret, struct storaged_erro
 
 void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)
 {
-        InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: "") + 1);
+        InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: q->name ?: "") + 1);
 
         if (copy)
                 *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
         if (copy && q->volid)
                 copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
+        else if (copy && q->name)
+                copy->name = memcpy(copy + 1, q->name, strlen(q->name) + 1);
         job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
                   fn, userdata);
 }

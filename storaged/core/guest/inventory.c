@@ -12,6 +12,7 @@
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/running.h"
+#include "core/volume/lock.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -138,6 +139,7 @@ typedef struct Asking {
         const InventoryQuery *query;
         StrList nodes;     /* still to be asked */
         StrList answered;  /* including this node */
+        StrList unsure;    /* their cluster file system hangs, so they know only what runs there */
         StrList absent;    /* members that don't have the storage */
         Inventory running; /* from the records of online nodes that are silent */
         bool is_shared;
@@ -148,6 +150,7 @@ static void asking_deinit(Asking *a)
         strlist_deinit(&a->nodes);
         strlist_deinit(&a->answered);
         strlist_deinit(&a->absent);
+        strlist_deinit(&a->unsure);
         inventory_deinit(&a->running);
 }
 
@@ -251,6 +254,8 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
                         r = strlist_adds(&a->nodes, answer->node);
+                else if (code == -ETIME && strstr(answer->err.text, fs_strerror(-ETIMEDOUT)))
+                        r = strlist_adds(&a->unsure, answer->node);
                 else if ((r = do_records_count(j, a, answer->node, code)) == 0)
                         return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
                                          answer->err.text);
@@ -258,6 +263,31 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         return error_set(err, r, "out of memory");
         }
         return 0;
+}
+
+/* For their stopped guests, they count as silent. */
+static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        EverywhereCall ask = { .nodes = (const char *const *) a->unsure.items, .method = "GET" };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        if (a->unsure.n == 0)
+                return 0;
+        strbuf_addf(&path, "/guests?depth=processes%s", a->query->with_others ? "&others=1" : "");
+        if (a->query->volid)
+                everywhere_add_param(&path, "volume", a->query->volid);
+        ask.path = path.data;
+        r = strbuf_error(&path) < 0 ? error_oom(err) : job_ask(j, &ask, &answers, err);
+        VEC_EACH (answer, &answers) {
+                if (answer->err.code < 0)
+                        return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node,
+                                         answer->err.text);
+                if (inventory_add_json(&a->running, answer->data) < 0)
+                        return error_oom(err);
+        }
+        return r;
 }
 
 typedef struct Race {
@@ -414,6 +444,8 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 strbuf_adds(&path, "&others=1");
         if (q->volid)
                 everywhere_add_param(&path, "volume", q->volid);
+        if (q->name && volume_locks_are_agreed(c)) /* earlier releases refuse it */
+                everywhere_add_param(&path, "name", q->name);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_add_ha_volumes(j, q, ret, err);
@@ -432,7 +464,7 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         for (size_t i = 0; q->with_layers && i < a.nodes.n; i++)
                 if (strlist_adds(&old, a.nodes.items[i]) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        r = ask_old_nodes(j, &a, &others, err) ?: complete_old_guests(j, &old, &others, err)
+        r = ask_old_nodes(j, &a, &others, err) ?: ask_unsure_nodes(j, &a, err) ?: complete_old_guests(j, &old, &others, err)
                 ?: add_silent_nodes(j, &a, &others, err);
         if (r >= 0 && others.guests.n > 0) /* neither kind of node has told what lies below its disks */
                 r = job_add_foreign_layers(j, q, &others, err);
@@ -442,10 +474,10 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         return r;
 }
 
-int job_inventory_of_online_nodes(Job *j, Inventory *ret, struct storaged_error *err)
+int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory all = { 0 };
-        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL }, &all, err);
+        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name }, &all, err);
 
         INVENTORY_EACH (g, &all)
                 if (r >= 0 && !g->is_unasked && inventory_add(ret, g) < 0)

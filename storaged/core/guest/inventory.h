@@ -52,6 +52,7 @@ typedef struct InventoryQuery {
         bool with_layers;    /* reads the headers of stopped guests' images */
         const char *volid;   /* only this volume matters: other guests may be left out, other needs be incomplete */
         const char *storage; /* the same for all its volumes. Only the nodes that share it, or `volid`, are asked */
+        const char *name;    /* only the guests with this name, id or UUID matter */
         const char *node;    /* asks only this node */
         enum inventory_part part;
         bool with_others;    /* also whoever has a volume open without being a guest: GUEST_NONE */
@@ -80,8 +81,8 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
  * not answer, and has no current record (core/nodes/running.h).
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
-/* All guests of the nodes that answer. */
-int job_inventory_of_online_nodes(Job *j, Inventory *ret, struct storaged_error *err);
+/* All guests of the nodes that answer. A libvirtd is waited for only if its node has a guest of that name. */
+int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err);
 
 /* A guest on `node` (NULL: on any) whose configuration names the volume; a current disk first. Borrowed, or NULL. */
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);

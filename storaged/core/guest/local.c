@@ -704,11 +704,13 @@ static bool is_needed_by_any(const Inventory *v, const char *volid)
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
-        AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid != NULL };
+        AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid || q->name };
         int r = collect(j, &l, err);
 
-        /* A slow libvirtd delays only the work on the volumes of this node's guests. */
-        if (l.lacks_libvirtd && r != -ECANCELED && (r < 0 || is_needed_by_any(&l.found, q->volid))) {
+        /* A slow libvirtd delays only the work on this node's guests and their volumes. */
+        if (l.lacks_libvirtd && r != -ECANCELED &&
+            (r < 0 ||
+             (q->volid ? is_needed_by_any(&l.found, q->volid) : inventory_find_named(&l.found, q->name) != NULL))) {
                 local_deinit(&l);
                 l = (Local) { .query = q };
                 r = collect(j, &l, err);

@@ -285,7 +285,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 return error_oom(err);
         if (!membership_find(job_get_core(j)->members, c->target))
                 return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c->target);
-        r = job_inventory_of_online_nodes(j, &guests, err);
+        r = job_inventory_of_online_nodes(j, c->name, &guests, err);
         if (r < 0)
                 return r;
         c->guest = inventory_find_named(&guests, c->name);

@@ -19,6 +19,7 @@
 #include "core/guest/inventory.h"
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
+#include "core/guest/volumes.h"
 #include "core/ha/store/gate.h"
 #include "core/volume/state.h"
 #include "host/guest-process.h"
@@ -116,15 +117,16 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
 }
 
 /* While the guest was paused, another node may have taken its disk over and written to it. */
-static int check_owner(Job *j, const Guest *g, const char *storage, const char *volid, struct storaged_error *err)
+static int check_owner(Job *j, const Guest *g, const char *volid, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        const StorageConfig *s = config_find(c->config, storage);
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        const StorageConfig *s = storage ? config_find(c->config, storage) : NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         int r;
 
         if (!s || !s->is_shared || !membership_is_cluster(c->members))
-                return 0;
+                return storage ? 0 : error_oom(err);
         r = membership_check_quorum(c->members, err);
         if (r >= 0)
                 r = job_read_records(j, volid, &v, err);
@@ -175,12 +177,18 @@ static int check_device_size(Job *j, const Guest *g, const Need *disk, struct st
 
 static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
 {
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         bool has_cause = false;
+        int r = job_guest_volumes(j, g, &volumes, err);
 
+        VEC_EACH (v, &volumes)
+                if (r >= 0 && v->lease == NEED_LEASE_TAKE)
+                        r = check_owner(j, g, v->volid, err);
+        if (r < 0)
+                return r;
         GUEST_EACH_NEED (disk, g) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
-                int r;
 
                 if (need_is_drive(disk) && !disk->volid && disk->io_status)
                         return error_set(err, -ENOENT, "its failed disk %s is on none of the storages", disk->slot);
@@ -190,8 +198,6 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                 r = volid_split(disk->volid, storage, &volname, err);
                 if (r >= 0 && disk->io_status)
                         r = round->grown ? check_grown(round, disk, err) : check_storage(j, round, storage, disk, err);
-                if (r >= 0 && need_is_unshared(disk))
-                        r = check_owner(j, g, storage, disk->volid, err);
                 if (r >= 0 && !round->grown && str_eq(disk->io_status, "nospace"))
                         r = check_device_size(j, g, disk, err);
                 if (r < 0)

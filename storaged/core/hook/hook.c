@@ -24,6 +24,7 @@
 
 /* After that, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
+#define ANNOUNCED_USEC (5 * USEC_PER_SEC) /* libvirt prepares an incoming guest right after it has announced it */
 
 typedef struct Hook {
         Core *core;
@@ -109,6 +110,16 @@ static int decide_ticket(Job *j, const GuestVolume *v, enum migrate_op op, struc
         return job_migrate_volume(j, &(MigrateCall) { .op = op, .volume = v->volid }, err);
 }
 
+/* A guest that only reads the volume may outlast one whose memory was saved. */
+static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        return job_read_lease(j, v->volid, &records, &ignored) >= 0 && volume_is_held_by(records, h->core->node) &&
+               saved_check_none(h->core, records, &ignored) < 0;
+}
+
 static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
 {
         const char *here = h->core->node, *reason = h->event.reason;
@@ -117,7 +128,7 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         int r;
 
         if (strlist_has(&h->migration.volumes, v->volid) ||
-            (records && saved_keeps(&h->saved, h->event.has_managed_save, records, here)))
+            (records ? saved_keeps(&h->saved, h->event.has_managed_save, records, here) : is_kept_for_another(j, h, v)))
                 return 0;
         /* Older releases of libvirt give no reason. A source whose guest is gone has handed it over. */
         if (place == HELD_LEAVING || place == HELD_ARRIVING)
@@ -263,12 +274,24 @@ static int on_release(Job *j, Hook *h, struct storaged_error *err)
         return 0;
 }
 
-/* Whether the guest may come, on_prepare() decides. */
+/*
+ * libvirt also announces an offline migration, after which nothing starts. A ticket would stay open for any other
+ * guest, so on_prepare() asks for it.
+ */
 static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
 {
+        (void) j;
         if (h->migration.name)
                 return traces_note_arrival(h->core, &h->migration, err);
-        return try_all(j, h, ask_for_ticket, err);
+        h->core->announced = h->core->announced ?: json_object_new_object();
+        return json_add_uint(h->core->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0 ? error_oom(err) : 0;
+}
+
+static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
+{
+        uint64_t announced_usec = json_get_uint(h->core->announced, h->event.uuid, 0);
+
+        return h->event.time_usec < announced_usec + ANNOUNCED_USEC ? try_all(j, h, ask_for_ticket, err) : 0;
 }
 
 static int on_restore(Job *j, Hook *h, struct storaged_error *err)
@@ -283,7 +306,7 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const Migration *m = &h->migration;
-        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err);
+        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: job_definition_check_strays(j, &h->definition, err);
 
         if (r < 0)
                 return r;
@@ -313,8 +336,10 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 {
-        int r = check_start(j, h, err) ?: activate_or_undo(j, h, err) ?: job_definition_check_headers(j, &h->definition, err);
+        int r = check_start(j, h, err) ?: ask_for_tickets(j, h, err) ?: activate_or_undo(j, h, err) ?: job_definition_check_headers(j, &h->definition, err);
 
+        if (h->core->announced && !hook_error_may_pass(r))
+                json_object_object_del(h->core->announced, h->event.uuid);
         if (h->migration.name && !hook_error_may_pass(r))
                 traces_forget_arrival(h->core, &h->migration);
         return r;

@@ -47,7 +47,7 @@ static int find_guest(Job *j, const MoveDisk *d, Slot *ret, struct storaged_erro
         int r = job_inventory_here(j, &query, &ret->guests, err);
 
         if (r >= 0 && !inventory_find_named(&ret->guests, id_of(d))) /* it has migrated while storaged was down */
-                r = job_inventory_of_online_nodes(j, &ret->guests, err);
+                r = job_inventory_of_online_nodes(j, id_of(d), &ret->guests, err);
         ret->guest = inventory_find_named(&ret->guests, id_of(d));
         return r;
 }

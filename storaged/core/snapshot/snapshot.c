@@ -342,7 +342,7 @@ void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdat
 static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
-        int r = job_inventory_of_online_nodes(j, &c->inventory, err);
+        int r = job_inventory_of_online_nodes(j, c->guest, &c->inventory, err);
         const Guest *g = inventory_find_named(&c->inventory, c->guest);
 
         if (r < 0)

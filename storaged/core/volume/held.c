@@ -3,13 +3,18 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "cluster/file-cache.h"
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
+#include "core/volume/lock.h"
+#include "core/volume/records.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 #include "wire/wwid.h"
+
+#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 
 typedef struct Search {
         held_fn fn;
@@ -125,6 +130,19 @@ static int is_held_by(Core *c, void *data, struct storaged_error *err)
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err)
 {
         return job_aside(j, is_held_by, &(Question) { volid, node }, err);
+}
+
+int job_held_drop_followed(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_USEC, &lock, err)
+                        ?: job_read_lease(j, volid, &v, err);
+
+        if (r < 0 || !v->lease.is_followed || ticket_is_for(&v->ticket, &v->lease) ||
+            !lease_leave(&v->lease, job_get_core(j)->node))
+                return r;
+        return job_store_records(j, v, RECORDS_LEASE, lock, err);
 }
 
 typedef struct Choice {

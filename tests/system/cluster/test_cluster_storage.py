@@ -191,9 +191,10 @@ class Doctor(Nodes):
         self.assertIn("0 problems", r.out)
         codes = {(row["node"], row["code"]) for row in n1.d.get("/cluster/doctor")}
         for n in ("n1", "n2", "n3"):
-            for code in ("QUORATE", "CLUSTER_DIRECTORY", "CERTIFICATE", "LOCKS", "LEASES", "TICKETS", "CONFIG", "WORKERS",
-                         "ACTIVE", "CLOCK", "VERSION", "IDENTITY"):
+            for code in ("QUORATE", "CLUSTER_DIRECTORY", "CERTIFICATE", "CONFIG", "WORKERS", "ACTIVE", "CLOCK", "VERSION", "IDENTITY"):
                 self.assertIn((n, code), codes)
+        for code in "LOCKS", "LEASES", "TICKETS":
+            self.assertEqual([n for n, other in codes if other == code], ["n1"], "one node examines what all share")
 
         with self.subTest("a lock without owner, a conflict, a line nobody understands"):
             os.makedirs(os.path.join(self.shared, "priv/lock/storage-gone"))

@@ -53,8 +53,8 @@ class ManyGuests(Populated):
 
         def describe():
             return " ".join(p["summary"] for p in n2.d.get("/nodes/n2/problems") if p.get("storage") == "sh")
-        wait_until(lambda: "4 " in describe(), "n2 knows of four volumes")
-        for vmid, left in (1005, lambda: "2 " in describe() and disks(1002)[0] in describe()), (1002, lambda: not describe()):
+        wait_until(lambda: "holds 4 " in describe(), "n2 knows of four volumes")
+        for vmid, left in (1005, lambda: "holds 2 " in describe()), (1002, lambda: not describe()):
             n1.take_config(vmid, n3)
             n1.qm_start(vmid)
             wait_until(left, f"n2 has noticed the takeover of {vmid}", 8)

@@ -467,8 +467,11 @@ class Cluster(Refusals, ClusterTest):
         write_conf(self.shared, 100, f"virtio0: {self.volid}\n", node="n2")
         guest = QemuGuest(self, self.n2, 100, [self.path])
         counts(self.path)
-        self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "is in use by guest 100 (virtio0) on node n2")
+        self.all_refused(self.n1, [*changes(self.volid), ("activate", self.volid)], "n2")
+        lease = pathlib.Path(self.shared, "priv/storaged/leases/pool", self.volid[5:].replace("/", "%2F"))
+        wait_until(lease.exists, "a lease follows the guest", 90)
         self.n1.pvesm("set", "pool", "--nodes", "n1")
+        wait_until(lambda: not lease.exists(), "n2 can't keep that without the storage", 90)
         self.all_refused(self.n1, [("free", self.volid)], "is in use by guest 100 (virtio0) on node n2")
         guest.kill()
         self.assertEqual(damage(self.path), [])
@@ -506,8 +509,9 @@ class Cluster(Refusals, ClusterTest):
         self.addCleanup(reader.kill)
         self.n1.pvesm("set", "pool", "--content", "images")  # QEMU's program is not below the node's root, so its start wakes nobody
         record = pathlib.Path(self.shared, "priv/storaged/running/n3.json")
-        wait_until(lambda: record.exists() and self.volid in record.read_text().replace("\\/", "/"), "n3 has published the guest")
-        self.assertIn(mounted, record.read_text().replace("\\/", "/"))  # these nodes share /proc, so a refusal would prove nothing
+        # These nodes share /proc, so a refusal would prove nothing.
+        wait_until(lambda: record.exists() and all(v in record.read_text().replace("\\/", "/") for v in (self.volid, mounted)),
+                   "n3 has published both")
         self.all_refused(self.n1, [("activate", self.volid)], "is in use by guest by-hand")
 
         def only_its_volumes_are_refused():

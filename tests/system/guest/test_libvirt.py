@@ -105,6 +105,37 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "destroy", "web")
         self.wait_held()
 
+    def test_an_offline_migration_opens_no_ticket(self):
+        self.virsh(self.n1, "define", self.domain)
+        self.virsh(self.n1, "start", "web")
+        self.virsh(self.n1, "migrate", "--offline", "--persistent", "--unsafe", "web", self.libvirtds[self.n2].uri)
+        self.assertEqual(self.n1.d.get("/cluster/migrate"), [])
+        clone = pathlib.Path(self.tmp, "clone.xml")
+        clone.write_text(pathlib.Path(self.domain).read_text().replace(">web<", ">clone<").replace("9f0e0f5e", "9f0e0f5f"))
+        self.assertIn("is active on node 'n1'", self.virsh(self.n2, "create", str(clone), check=False).err)
+
+    def test_a_mistake_in_storage_cfg_admits_no_second_writer(self):
+        self.virsh(self.n1, "define", self.domain)
+        self.virsh(self.n1, "start", "web")
+        wait_until(pathlib.Path(self.shared, "priv/storaged/definitions/n1.json").exists, "n1 has published it")
+        config = pathlib.Path(self.shared, "storage.cfg")
+        good = config.read_text()
+        for bad in good.replace("shared 1", "shared 1\n\tnodes n1"), good.replace("dir: pool", "dri: pool"), good.replace("shared 1", "shard 1"), "":
+            config.write_text(bad)
+            self.assertIn("active on node 'n1'", self.virsh(self.n2, "create", self.domain, check=False).err, bad)
+
+    def test_a_reader_leaves_the_lease_of_a_saved_guest(self):
+        n1 = self.n1
+        reader = pathlib.Path(self.tmp, "reader.xml")
+        reader.write_text(pathlib.Path(self.domain).read_text().replace(">web<", ">reader<").replace("9f0e0f5e", "9f0e0f5f")
+                          .replace("</disk>", "<readonly/></disk>"))
+        self.virsh(n1, "define", self.domain)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "managedsave", "web")
+        self.virsh(n1, "create", str(reader))
+        self.virsh(n1, "destroy", "reader")
+        self.virsh(n1, "start", "web")
+
     def state(self, node):
         return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()
 
