@@ -6,11 +6,12 @@ import { useStorageRows } from '../storages/use-storages';
 import type { Finding } from './types';
 
 const RECHECK_MS = 30_000;
+const RECHECKS = 10;
 export const ROUND_MS = 60_000;
 const SOON_MS = 1000;
 
 /** By route: what was known when the last run began, and how long to rest after it. */
-const lastRuns = new Map<string, { signs: string; restMs: number }>();
+const lastRuns = new Map<string, { signs: string; restMs: number; repeats: number }>();
 
 /** The doctor lists all volumes, too, and would slow down the list that the user waits for. */
 async function volumesListed() {
@@ -24,7 +25,8 @@ async function volumesListed() {
 
 /**
  * The doctor tries every storage, which itself causes events. So it is not asked after each event,
- * but when a node or a storage gets into trouble or out of it, and regularly: more often while it finds a problem.
+ * but when a node or a storage gets into trouble or out of it, and when the user comes back to the page.
+ * While it finds a problem, it is repeated for a few minutes, in which somebody may mend that.
  * A run is never aborted, since the nodes would go on with it. The slower they are, the longer they rest.
  */
 export function useDoctor(route: string, enabled = true, options?: Options<Finding[]>) {
@@ -40,16 +42,20 @@ export function useDoctor(route: string, enabled = true, options?: Options<Findi
     async queryFn() {
       await volumesListed();
       const begun = Date.now();
-      return request<Finding[]>('GET', route).finally(() =>
-        lastRuns.set(route, { signs, restMs: Math.min(SOON_MS + 3 * (Date.now() - begun), RECHECK_MS) }),
-      );
+      const last = lastRuns.get(route);
+      const repeats = last?.signs === signs ? last.repeats + 1 : 0;
+      return request<Finding[]>('GET', route).finally(() => {
+        const restMs = Math.min(SOON_MS + 3 * (Date.now() - begun), RECHECK_MS);
+        lastRuns.set(route, { signs, restMs, repeats });
+      });
     },
     enabled: enabled && nodes.length > 0 && storages.isFetched,
-    refetchOnWindowFocus: false,
+    refetchOnWindowFocus: ({ state }) => Date.now() - state.dataUpdatedAt > ROUND_MS && 'always',
     refetchInterval({ state }) {
       const last = lastRuns.get(route);
       if (last && last.signs !== signs) return last.restMs;
-      return state.error || state.data?.some(isProblem) ? RECHECK_MS : ROUND_MS;
+      const hasProblem = !!state.error || !!state.data?.some(isProblem);
+      return hasProblem && (last?.repeats ?? 0) < RECHECKS && RECHECK_MS;
     },
     gcTime: 0,
     ...options,
