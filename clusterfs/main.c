@@ -368,6 +368,19 @@ static void on_log_request(void *userdata, const LogEntry *entry)
         engine_settle(d->engine);
 }
 
+static void on_beat_request(void *userdata, const char *text)
+{
+        Daemon *d = userdata;
+
+        engine_send_beat(d->engine, text);
+        engine_settle(d->engine);
+}
+
+static void on_beat(void *userdata, const char *text, size_t len)
+{
+        notify_beat(((Daemon *) userdata)->notify, text, len);
+}
+
 static int new_engine(Daemon *d, bool local, struct storaged_error *err)
 {
         const Options *o = &d->options;
@@ -385,6 +398,7 @@ static int new_engine(Daemon *d, bool local, struct storaged_error *err)
                                       .removing = on_removing,
                                       .ordered = on_ordered,
                                       .membership = on_membership,
+                                      .beat = on_beat,
                                       .userdata = d };
 
         return engine_new(d->event, &options, &events, &d->engine, err);
@@ -464,7 +478,8 @@ static int start(Daemon *d, struct storaged_error *err)
                 return error_set(err, r, "can't create the directory %s: %s", o->run, strerror(-r));
         r = str_printf(&socket, "%s/notify.sock", o->run);
         if (r == 0)
-                r = notify_new(d->event, socket, on_log_request, d, &d->notify, err);
+                r = notify_new(d->event, socket, &(NotifyRequests) { on_log_request, on_beat_request, d }, &d->notify,
+                               err);
         if (r == 0)
                 r = fusefs_new(d->event, o->mount, o->cache_listings, d->engine, &d->status, &d->fs, err);
         return r;

@@ -27,6 +27,7 @@ typedef struct Subscriber {
         Notify *owner;
         int fd;
         sd_event_source *io;
+        bool wants_beats; /* instead of changes */
 } Subscriber;
 
 struct Notify {
@@ -35,8 +36,7 @@ struct Notify {
         char *path;
         sd_event_source *io;
         VEC(Subscriber *) subscribers;
-        void (*log)(void *userdata, const LogEntry *e);
-        void *userdata;
+        NotifyRequests requests;
 };
 
 static void subscriber_remove(Notify *n, size_t i)
@@ -58,8 +58,9 @@ static void copy_string(json_object *o, const char *key, char *to, size_t size)
 }
 
 /* If the answer does not fit into the socket, the next change disconnects the subscriber. */
-static void take_request(Notify *n, int fd, const char *text)
+static void take_request(Subscriber *s, const char *text)
 {
+        const NotifyRequests *requests = &s->owner->requests;
         static const char confirmation[] = "{\"path\":\"\",\"version\":0}";
         json_object *o = json_tokener_parse(text), *entry = NULL, *v = NULL;
         LogEntry e = { .priority = LOG_INFO, .tag = "clusterfs", .user = "root@pam" };
@@ -71,10 +72,14 @@ static void take_request(Notify *n, int fd, const char *text)
                 copy_string(entry, "user", e.user, sizeof(e.user));
                 if (json_object_object_get_ex(entry, "priority", &v))
                         e.priority = (uint8_t) (json_object_get_int(v) & 7);
-                n->log(n->userdata, &e);
+                requests->log(requests->userdata, &e);
         }
         if (json_object_is_type(o, json_type_object) && json_object_object_get_ex(o, "confirm", NULL))
-                (void) send(fd, confirmation, strlen(confirmation), MSG_DONTWAIT | MSG_NOSIGNAL);
+                (void) send(s->fd, confirmation, strlen(confirmation), MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (json_object_is_type(o, json_type_object) && json_object_object_get_ex(o, "beat", NULL)) {
+                s->wants_beats = true;
+                requests->beat(requests->userdata, text);
+        }
         (void) json_object_put(o);
 }
 
@@ -88,7 +93,7 @@ static int on_subscriber(sd_event_source *s, int fd, uint32_t revents, void *use
         (void) s, (void) revents;
         if (len > 0) {
                 text[len] = '\0';
-                take_request(n, fd, text);
+                take_request(sub, text);
                 return 0;
         }
         if (len < 0 && (errno == EAGAIN || errno == EINTR))
@@ -128,6 +133,22 @@ static int on_connection(sd_event_source *s, int listen_fd, uint32_t revents, vo
         return 0;
 }
 
+static void send_all(Notify *n, bool is_beat, const char *text, size_t len)
+{
+        for (size_t i = n->subscribers.n; i-- > 0;)
+                if (n->subscribers.items[i]->wants_beats == is_beat &&
+                    send(n->subscribers.items[i]->fd, text, len, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+                        log_info("disconnected a subscriber of change notifications: it is too slow or gone");
+                        subscriber_remove(n, i);
+                }
+}
+
+void notify_beat(Notify *n, const char *text, size_t len)
+{
+        if (n && len > 0 && len <= PACKET_MAX)
+                send_all(n, true, text, len);
+}
+
 void notify_changed(Notify *n, const char *path, uint64_t version)
 {
         json_object *o;
@@ -139,11 +160,7 @@ void notify_changed(Notify *n, const char *path, uint64_t version)
         (void) json_object_object_add(o, "path", json_object_new_string(path ? path : ""));
         (void) json_object_object_add(o, "version", json_object_new_uint64(version));
         text = json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN | JSON_C_TO_STRING_NOSLASHESCAPE);
-        for (size_t i = n->subscribers.n; i-- > 0;)
-                if (send(n->subscribers.items[i]->fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
-                        log_info("disconnected a subscriber of change notifications: it is too slow or gone");
-                        subscriber_remove(n, i);
-                }
+        send_all(n, false, text, strlen(text));
         (void) json_object_put(o);
 }
 
@@ -171,8 +188,8 @@ static int open_socket(const char *path, struct storaged_error *err)
         return TAKE_FD(fd);
 }
 
-int notify_new(sd_event *event, const char *path, void (*log)(void *userdata, const LogEntry *e), void *userdata,
-               Notify **ret, struct storaged_error *err)
+int notify_new(sd_event *event, const char *path, const NotifyRequests *requests, Notify **ret,
+               struct storaged_error *err)
 {
         AUTO(notify_freep) Notify *n = calloc(1, sizeof(*n));
         int r;
@@ -180,8 +197,7 @@ int notify_new(sd_event *event, const char *path, void (*log)(void *userdata, co
         if (!n)
                 return -ENOMEM;
         n->event = sd_event_ref(event);
-        n->log = log;
-        n->userdata = userdata;
+        n->requests = *requests;
         n->fd = open_socket(path, err);
         if (n->fd < 0)
                 return n->fd;

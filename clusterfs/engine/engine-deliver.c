@@ -140,6 +140,10 @@ static void deliver_active(Engine *e, Member from, const FrameMessage *m)
         case FRAME_CHANGE:
                 engine_deliver_change(e, from, &m->header, m->body, m->len);
                 break;
+        case FRAME_BEAT:
+                if (e->events.beat)
+                        e->events.beat(e->events.userdata, (const char *) m->body, m->len);
+                break;
         case FRAME_ACK:
                 deliver_ack(e, from, m->body, m->len);
                 break;

@@ -90,8 +90,9 @@ struct Engine {
         uint64_t progress; /* counts what arrived while receiving; its value when `watch` was set */
         uint64_t progress_seen;
         uint8_t verify_sum[TREE_HASH_SIZE];
-        uint64_t verify_index; /* 0: not verified in this term */
-        uint64_t committed;    /* ticket */
+        uint64_t verify_index;                    /* 0: not verified in this term */
+        uint64_t committed;                       /* ticket */
+        uint64_t committed_at_beat, db_busy_usec; /* since when beats have found it busy with one batch; or 0 */
         uint64_t flushing_index, stored_index,
                 confirmed_index; /* being written to disk, on disk, acknowledged to the others */
 };

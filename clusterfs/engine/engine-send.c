@@ -110,6 +110,27 @@ void engine_pump(Engine *e)
                 engine_arm_retry(e, RETRY_SEND_USEC);
 }
 
+/* A disk that hangs reports no error. */
+static bool is_db_stuck(Engine *e)
+{
+        if (db_is_idle(e->db) || e->committed != e->committed_at_beat)
+                e->db_busy_usec = 0;
+        if (!db_is_idle(e->db) && e->db_busy_usec == 0)
+                e->db_busy_usec = now_usec();
+        e->committed_at_beat = e->committed;
+        return e->db_busy_usec > 0 && now_usec() > e->db_busy_usec + 2 * USEC_PER_SEC;
+}
+
+void engine_send_beat(Engine *e, const char *text)
+{
+        StrBuf b = STRBUF_INIT;
+
+        if (e->phase != PHASE_ACTIVE || engine_can_write(e) < 0 || is_db_stuck(e))
+                return;
+        strbuf_adds(&b, text);
+        (void) engine_send(e, FRAME_BEAT, 0, 0, &b, false);
+}
+
 /* --- the cluster log: this node's entries go to all members */
 
 void engine_log_entry(Engine *e, const LogEntry *entry)

@@ -50,6 +50,8 @@ typedef struct EngineEvents {
         void (*ordered)(void *userdata, uint64_t sequence);
         /* Membership or quorum has changed. */
         void (*membership)(void *userdata);
+        /* From engine_send_beat() on any node. */
+        void (*beat)(void *userdata, const char *text, size_t len);
         void *userdata;
 } EngineEvents;
 
@@ -102,6 +104,8 @@ int engine_check_own_lock(const Engine *e, const Node *lock, bool must_be_inheri
 /* Adds an entry to the cluster log, here and on all members. */
 void engine_log(Engine *e, int priority, const char *tag, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 void engine_log_entry(Engine *e, const LogEntry *entry);
+/* Sends a text to all nodes, but only while this one could also make a change. */
+void engine_send_beat(Engine *e, const char *text);
 const ClusterLog *engine_clusterlog(const Engine *e);
 /* NULL in local mode. */
 const ClusterInfo *engine_info(const Engine *e);

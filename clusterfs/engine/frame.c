@@ -45,7 +45,8 @@ const char *frame_fault_name(enum frame_moment moment, uint16_t type)
                                                 [FRAME_LOCK_ASK] = MOMENTS("lock-ask"),
                                                 [FRAME_VERIFY] = MOMENTS("verify"),
                                                 [FRAME_CHECKSUM] = MOMENTS("checksum"),
-                                                [FRAME_EXCUSE] = MOMENTS("excuse") };
+                                                [FRAME_EXCUSE] = MOMENTS("excuse"),
+                                                [FRAME_BEAT] = MOMENTS("beat") };
 
         return names[type < sizeof(names) / sizeof(names[0]) ? type : 0][moment];
 }

@@ -37,7 +37,8 @@ enum frame_type {
         FRAME_LOCK_ASK = 8,  /* a node wants this lock; the first member drops it if it has expired */
         FRAME_VERIFY = 9,    /* compare checksums at this point of the order */
         FRAME_CHECKSUM = 10, /* answer to VERIFY */
-        FRAME_EXCUSE = 11    /* these members do not send their STATE: continue without them */
+        FRAME_EXCUSE = 11,   /* these members do not send their STATE: continue without them */
+        FRAME_BEAT = 12      /* a text for the subscribers on all nodes; it is not stored */
 };
 
 enum {

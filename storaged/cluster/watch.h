@@ -10,6 +10,8 @@
 #include <storaged/cleanup.h>
 #include <systemd/sd-event.h>
 
+#define WATCH_SOCKET "/run/clusterfs/notify.sock" /* below the root */
+
 typedef struct Watch Watch;
 
 /* `path` is relative to the cluster directory; NULL: anything may have changed. */

@@ -310,7 +310,7 @@ static int watch(Core *c, struct storaged_error *err)
                                               IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM, on_config_event,
                                               c);
         if (r >= 0)
-                r = str_printf(&socket, "%s/run/clusterfs/notify.sock", c->paths.root);
+                r = str_printf(&socket, "%s" WATCH_SOCKET, c->paths.root);
         if (r >= 0)
                 r = file_cache_open(c->paths.cluster, socket)
                             ?: watch_new(&c->watch, c->paths.cluster, socket, c->event, on_cluster_change, c);

@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -206,6 +207,23 @@ class Faults(Case):
 
 class ShortOutage(Case):
     fence_delay_s = watchdog_s = 60
+
+    def test_signs_of_life_are_stored_only_for_a_node_that_cannot_hear_them(self):
+        def read_files():
+            return {n: Path(self.n1.pve, f"priv/storaged/ha/beats/{n}.json").read_text() for n in ("n1", "n2")}
+
+        def is_quiet():
+            before = read_files()
+            time.sleep(7)  # two signs of life
+            return read_files() == before
+        Path(self.n1.pve, "ha").mkdir(exist_ok=True)
+        Path(self.n1.pve, "ha/resources.cfg").write_text("unit: web\n\tstate ignored\n")
+        self.wait(lambda: all(Path(self.n1.pve, f"priv/storaged/ha/beats/{n.name}.json").exists() for n in self.nodes), "HA is in use")
+        self.wait(is_quiet, "nothing is stored")
+        self.n3.d.stop()
+        before = read_files()
+        Path(self.n1.pve, "priv/storaged/ha/beats/n3.json").write_text('{"usec": 1, "boot": "b", "manager": 0, "version": 1}')  # as 0.3.0 does
+        self.wait(lambda: all(text != before[n] for n, text in read_files().items()), "both store theirs again")
 
     def test_a_node_releases_the_locks_that_it_has_left_behind_and_no_others(self):
         def take(n, *names):

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The nodes' clocks are not compared: a node is alive while its file keeps changing. */
+/*
+ * The nodes' clocks are not compared: a node is alive while its signs of life keep changing. Writing them to files
+ * would wear every node's disk, so they are only sent once all files say that their nodes can hear them.
+ */
 #include "core/ha/failover/presence.h"
 
 #include "cluster/membership.h"
 #include "core/fencing/locks.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/upkeep.h"
+#include "core/ha/failover/beats.h"
 #include "core/ha/failover/manager.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
@@ -14,10 +18,14 @@
 #define SILENCE_USEC (10 * USEC_PER_SEC)
 
 typedef struct HaPresence {
-        json_object *beats;  /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
-        json_object *seen;   /* {SUBJECT: {"value", "usec"}} */
-        json_object *fenced; /* core/nodes/fenced.h */
-        uint64_t alive;      /* a bit for each member, to notice changes */
+        json_object *beats; /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
+        json_object *files; /* {NODE: its last stored beat} */
+        int fd;             /* for beats.h */
+        bool is_hearing;
+        bool may_have_missed; /* some that were sent */
+        json_object *seen;    /* {SUBJECT: {"value", "usec"}} */
+        json_object *fenced;  /* core/nodes/fenced.h */
+        uint64_t alive;       /* a bit for each member, to notice changes */
         uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
 } HaPresence;
 
@@ -27,6 +35,8 @@ void ha_presence_close(Core *c)
 
         if (p) {
                 json_object_put(p->beats);
+                json_object_put(p->files);
+                closep(&p->fd);
                 json_object_put(p->seen);
                 json_object_put(p->fenced);
         }
@@ -123,25 +133,28 @@ static void elect(Core *c)
         p->alive = alive;
 }
 
+static int hear(HaPresence *p, const char *node, json_object *beat)
+{
+        if (!json_object_is_type(beat, json_type_object))
+                return 0;
+        return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->beats, node, json_object_get(beat));
+}
+
 static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
-        uint64_t began = now_usec();
         int r = job_record_list(j, RECORD_HA_BEAT, &list, err);
 
-        if (r < 0)
-                return r;
         VEC_EACH (beat, &list) {
-                json_object *last = json_get(p->beats, beat->name);
+                json_object *last = json_get(p->files, beat->name);
 
-                if (!beat->data || json_get_uint(last, "usec", 0) == json_get_uint(beat->data, "usec", 0))
+                if (r < 0 || !beat->data || json_get_uint(last, "usec", 0) == json_get_uint(beat->data, "usec", 0))
                         continue;
-                if (json_add_uint(beat->data, "heard", now_usec()) < 0 ||
-                    json_add(p->beats, beat->name, json_object_get(beat->data)) < 0)
+                if (json_add(p->files, beat->name, json_object_get(beat->data)) < 0 ||
+                    hear(p, beat->name, beat->data) < 0)
                         return error_oom(err);
         }
-        p->read_usec = began;
-        return 0;
+        return r;
 }
 
 /* A damaged record must not stop the election, so the previous list is kept. */
@@ -156,9 +169,22 @@ static void read_fenced(Job *j, HaPresence *p)
         p->fenced = json_object_get(json_get(record, "nodes"));
 }
 
-static int write_beat(Job *j, HaPresence *p, struct storaged_error *err)
+/* An earlier release, or one with an earlier clusterfs, writes a file without "hears". */
+static bool can_all_hear(const Core *c, const HaPresence *p)
 {
-        AUTO_JSON *self = NULL, *beat = json_object_new_object();
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if ((m->is_online || m->is_local) && !json_get_bool(json_get(p->files, m->name), "hears", false))
+                        return false;
+        return true;
+}
+
+static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
+{
+        AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_object_new_object();
+        const bool was_hearing = p->is_hearing;
         const Core *c = job_get_core(j);
         const char *last_boot = json_get_string(get_beat(c, c->node), "boot");
         int r = roster_make_record(false, &self);
@@ -169,9 +195,20 @@ static int write_beat(Job *j, HaPresence *p, struct storaged_error *err)
                 p->cold_start_usec = now_usec();
         if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
             json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
-            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0)
+            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 || !heard)
                 return error_oom(err);
-        return job_record_write(j, RECORD_HA_BEAT, c->node, beat, NULL, err);
+        p->is_hearing = job_beats_exchange(j, &p->fd, beat, heard);
+        p->may_have_missed |= p->is_hearing != was_hearing;
+        json_object_object_foreach (heard, node, theirs)
+                if (hear(p, node, theirs) < 0)
+                        return error_oom(err);
+        /* A storaged that starts learns from the files who the manager is. */
+        if (was_hearing && p->is_hearing && can_all_hear(c, p) &&
+            json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0))
+                return 0;
+        return json_add_bool01(beat, "hears", p->is_hearing) < 0
+                       ? error_oom(err)
+                       : job_record_write(j, RECORD_HA_BEAT, c->node, beat, NULL, err);
 }
 
 static int open_presence(Core *c)
@@ -179,7 +216,10 @@ static int open_presence(Core *c)
         if (c->ha)
                 return 0;
         c->ha = calloc(1, sizeof(*c->ha));
-        if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->seen = json_object_new_object()))
+        if (c->ha)
+                c->ha->fd = -EBADF;
+        if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->files = json_object_new_object()) &&
+            (c->ha->seen = json_object_new_object()))
                 return 0;
         ha_presence_close(c);
         return -ENOMEM;
@@ -206,6 +246,7 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
 static int beat(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
+        uint64_t began;
         int r;
 
         (void) data;
@@ -222,10 +263,14 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         if (!membership_is_majority(c->members))
                 return 0;
         duty_want(c, &ha_presence_duty, BEAT_USEC);
-        r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: write_beat(j, c->ha, err)
-                ?: read_beats(j, c->ha, err);
+        began = now_usec();
+        r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: give_beat(j, c->ha, err) ?: read_beats(j, c->ha, err);
         if (r < 0)
                 return r;
+        c->ha->read_usec = began;
+        if (c->ha->may_have_missed)
+                c->ha->members_usec = now_usec();
+        c->ha->may_have_missed = false;
         read_fenced(j, c->ha);
         elect(c);
         return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
