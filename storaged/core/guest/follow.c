@@ -108,6 +108,20 @@ static int read_status(Job *j, const char *name, Guest *ret, struct storaged_err
         return r < 0 ? r : job_guest_choose_volumes(j, ret, err);
 }
 
+/* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written. */
+static bool may_take_leases(const Guest *g)
+{
+        return g->is_container || str_eq(g->state, "running") || str_eq(g->state, "paused") ||
+               str_eq(g->state, "prelaunch");
+}
+
+int job_domain_may_take_leases(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(guest_deinit) Guest g = { 0 };
+
+        return read_status(j, name, &g, err) ?: may_take_leases(&g);
+}
+
 static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -117,9 +131,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        /* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written.
-         */
-        if (!str_eq(g.state, "running") && !str_eq(g.state, "paused"))
+        if (!may_take_leases(&g))
                 return 0;
         VEC_EACH (v, &now)
                 if (v->lease == NEED_LEASE_TAKE && settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0)
@@ -273,10 +285,7 @@ static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct stor
 int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
-        /* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written.
-         */
-        const bool may_take = followed && (g->is_container || str_eq(g->state, "running") ||
-                                           str_eq(g->state, "paused") || str_eq(g->state, "prelaunch"));
+        const bool may_take = followed && may_take_leases(g);
         Guest view = *g;
         int r, n_lacking = 0;
 

@@ -19,3 +19,6 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
 /* Releases those of such `volids` that no guest uses any more, and appends the others to *ret_kept. */
 int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrList *ret_kept,
                     struct storaged_error *err);
+
+/* 1 if this running domain may get a lease that it lacks, else 0. */
+int job_domain_may_take_leases(Job *j, const char *name, struct storaged_error *err);

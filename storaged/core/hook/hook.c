@@ -87,6 +87,12 @@ static int activate_if_free(Job *j, Hook *h, const GuestVolume *v, const VolumeR
         return records && volume_is_free(records) ? activate(j, h, v, records, err) : 0;
 }
 
+static int activate_if_held(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                            struct storaged_error *err)
+{
+        return !records || volume_is_held_by(records, h->core->node) ? activate(j, h, v, records, err) : 0;
+}
+
 static const char *get_other_holder(const Hook *h, const VolumeRecords *records)
 {
         return records && volume_get_place(records, h->core->node) == HELD_ELSEWHERE && !volume_get_target(records)
@@ -348,7 +354,11 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 /* Only while QEMU runs is it known which client of the storage it is. */
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
-        return try_all(j, h, activate, err);
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* core/guest/follow.c tries again */
+        bool may_take =
+                h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &ignored) > 0;
+
+        return try_all(j, h, may_take ? activate : activate_if_held, err);
 }
 
 static int (*const handlers[HOOK_OPERATION_MAX])(Job *j, Hook *h, struct storaged_error *err) = {

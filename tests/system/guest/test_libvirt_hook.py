@@ -193,6 +193,15 @@ class Hook(DaemonTest):
         self.assertEqual(self.held(), ([], ["n2"]))
         self.assertEqual(self.hook("n1", "reconnect", "begin", "-").rc, 0, "a running guest is not ended")
 
+    def test_a_guest_that_an_error_has_paused_gets_no_new_lease(self):
+        """Another node may have written meanwhile, and with a lease the guest would be resumed."""
+        os.makedirs(f"{self.tmp}/n1/run/libvirt/qemu", exist_ok=True)
+        for reason, holders in ("ioerror", []), ("user", ["n1"]):
+            with open(f"{self.tmp}/n1/run/libvirt/qemu/web.xml", "w", encoding="utf-8") as f:
+                f.write(f"<domstatus state='paused' reason='{reason}'>{XML.format(top=self.top)}</domstatus>")
+            self.hook("n1", "reconnect", "begin", "-")
+            self.assertEqual(self.held(), (holders, holders))
+
     def test_migration_that_goes_well(self):
         for reason in ("migrated", "-"):
             self.hook("n1", "prepare", "begin", "-")
