@@ -81,7 +81,8 @@ static bool is_volume_device(const char *path)
 {
         char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
 
-        if (!path_is_device(path)) /* the source of a mount may be any word */
+        /* The source of a mount may be any word. Most processes have one of the other two open. */
+        if (!path_is_device(path) || str_eq(path, "/dev/null") || str_skip(path, "/dev/pts/"))
                 return false;
         (void) snprintf(entry, sizeof(entry), "/sys/class/block%s", strrchr(path, '/'));
         return str_skip(path, "/dev/dm-") || str_skip(path, "/dev/mapper/") || str_skip(path, "/dev/rbd") ||
