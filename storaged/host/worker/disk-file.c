@@ -48,9 +48,21 @@ static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write
         return 0;
 }
 
+/* The data of an exported file begins at byte 8. Moving it in memory costs less than the page cache would. */
 static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
-        return transfer(d, buf, n, offset, false);
+        size_t shift = (d->base + offset) % DISK_ALIGNMENT, most = n - n % DISK_ALIGNMENT, done = 0;
+        ssize_t k = shift > 0 && d->is_direct && most > 0 && (uintptr_t) buf % DISK_ALIGNMENT == 0
+                            ? pread(d->direct_fd, buf, most, (off_t) (d->base + offset - shift))
+                            : 0;
+
+        if (k < 0 && errno == EINVAL)
+                d->is_direct = false;
+        if (k > (ssize_t) shift) {
+                done = (size_t) k - shift;
+                memmove(buf, (char *) buf + shift, done);
+        }
+        return transfer(d, (char *) buf + done, n - done, offset + done, false);
 }
 
 /* The kernel lets only one thread write to a file's pages, and the others would spin. */
@@ -123,7 +135,7 @@ static int file_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
 
 static void file_close(Disk *d)
 {
-        if (!d->is_direct)
+        if (!d->is_direct || d->base % DISK_ALIGNMENT != 0)
                 disk_drop_cache(d, 0, 0);
 }
 
@@ -154,9 +166,11 @@ static int describe(Disk *d, struct storaged_error *err)
         d->size = end > d->base ? end - d->base : 0;
         d->is_in_memory = d->is_file && get_fs_type(d->fd) == TMPFS_MAGIC;
         (void) snprintf(again, sizeof(again), "/proc/self/fd/%d", d->fd);
-        if (!d->is_in_memory && d->base % DISK_ALIGNMENT == 0)
+        if (!d->is_in_memory && (d->base % DISK_ALIGNMENT == 0 || (fcntl(d->fd, F_GETFL) & O_ACCMODE) == O_RDONLY))
                 d->direct_fd = open(again, (fcntl(d->fd, F_GETFL) & O_ACCMODE) | O_DIRECT | O_CLOEXEC);
         d->is_direct = d->direct_fd >= 0;
+        if (d->is_direct && d->base % DISK_ALIGNMENT != 0) /* only the last bytes of each request pass the cache */
+                (void) posix_fadvise(d->fd, 0, 0, POSIX_FADV_RANDOM);
         return 0;
 }
 
