@@ -17,9 +17,9 @@ export const guests: ReasonTexts = {
     "машина {value} має '{volume}' як {text}, але такого тому немає",
   ],
   DO_MOVE_LEASE: [
-    'sicherstellen, dass dort nichts das Volume nutzt, es dort deaktivieren und hier aktivieren',
-    '确认该节点未使用此卷，在那里停用后再在此激活',
-    'переконайтеся, що там том не використовується, деактивуйте його там і активуйте тут',
+    'sicherstellen, dass dort nichts das Volume nutzt, und es dort deaktivieren',
+    '确认该节点未使用此卷，然后在那里停用',
+    'переконайтеся, що там том не використовується, і деактивуйте його там',
   ],
   GUEST_LEASE_ELSEWHERE: [
     "Gast {value} läuft auf '{volume}' ({text}), doch Knoten '{node}' hat es belegt",
