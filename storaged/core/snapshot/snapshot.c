@@ -2,6 +2,7 @@
 /* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
 #include "core/snapshot/change.h"
 
+#include "core/guest/guest.h"
 #include "core/guest/inventory.h"
 #include "wire/volname.h"
 
@@ -106,6 +107,37 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
                          : NULL;
 }
 
+/* Rights on one guest don't extend to another one that has the same disk, nor may its name show. */
+static bool concerns_another_guest(const Command *c, const Inventory *all, const Need *n)
+{
+        INVENTORY_EACH (other, all) {
+                const Need *theirs = guest_find_need(other, n->volid);
+                bool is_same = c->found->uuid ? str_eq(other->uuid, c->found->uuid) : str_eq(other->id, c->found->id);
+
+                if (!is_same && theirs && need_is_current(theirs) &&
+                    (other->is_running || c->request.action == SNAPSHOT_ROLLBACK))
+                        return true;
+        }
+        return false;
+}
+
+static int check_other_guests(Job *j, const Command *c, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory recorded = { 0 };
+        int r;
+
+        if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->volid)
+                return 0;
+        r = job_guests_recorded(j, &recorded, err);
+        VEC_EACH (n, &c->needs)
+                if (r >= 0 &&
+                    (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n)))
+                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, (*n)->slot,
+                                         (*n)->volid,
+                                         "is also a disk of another guest: use the snapshots of its volumes instead");
+        return r;
+}
+
 static int choose_disks(Job *j, Command *c, struct storaged_error *err)
 {
         int r = change_new(&c->request, c->found, &c->change, err);
@@ -129,7 +161,7 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
                         c->found->id, c->volid);
         if (r >= 0 && c->needs.n == 0 && c->request.action != SNAPSHOT_LIST)
                 return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
-        return r;
+        return r ?: check_other_guests(j, c, err);
 }
 
 /* --- its snapshots */

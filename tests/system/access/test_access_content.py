@@ -76,6 +76,16 @@ class Content(AccessTest):
         self.assertEqual(ann.get("/cluster/qemu/wiki"), {"node": "n1"})
         ann.done(ann.post("/nodes/n1/qemu/wiki/snapshot/old/rollback"))
 
+    def test_a_rollback_leaves_the_disk_of_another_guest_alone(self):
+        disk = self.d.alloc("own", 100, format="qcow2")
+        for vmid, name in (100, "books"), (101, "wiki"):
+            write_conf(self.d, vmid, f"name: {name}\nscsi0: {disk}\n")
+        self.d.pvesm("guest", "snapshot", "add", "101", "old")
+        ann = self.account("ann", "/vms/101 PVEVMAdmin")
+        status = self.d.wait_task(ann.post("/nodes/n1/qemu/101/snapshot/old/rollback"))["exitstatus"]
+        self.assertIn("also a disk of another guest", status)
+        self.assertNotIn("books", status)
+
     def test_rights_on_one_guest_suffice_by_its_name(self):
         for vmid, name in (100, "books"), (101, "wiki"):
             write_conf(self.d, vmid, f"name: {name}\nscsi0: {self.d.alloc('own', vmid, format='qcow2')}\n")
