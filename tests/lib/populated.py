@@ -172,7 +172,8 @@ class Populated(ClusterfsTest):
     def has_dead_mount(self):
         """Like a hard NFS mount: it answers nothing, and its callers can be killed."""
         script = f"exec 3<>/dev/fuse; mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 dead {self.tmp}/sh; echo; exec sleep infinity"
-        server = subprocess.Popen(["nsenter", "-m", "-t", str(self.n3.d.pid), "sh", "-ec", script], stdout=subprocess.PIPE, preexec_fn=die_with_parent)
+        server = subprocess.Popen(["nsenter", "-m", "-t", str(self.n3.d.pid), "sh", "-ec", script], stdout=subprocess.PIPE,
+                                  preexec_fn=die_with_parent)
         self.addCleanup(server.communicate)
         self.addCleanup(server.kill)
         self.assertTrue(server.stdout.readline())

@@ -223,7 +223,8 @@ class Tgt(IscsiCase):
     def two_servers_with_one_wwid(self):
         """tgt's defaults."""
         for n in 1, 2:
-            self.sh(f"""truncate -s {8 * n}M /run/nas{n}; setsid tgtd -f -C {n} --iscsi portal=127.0.0.{n}:3260 <&- >&- 2>&- & echo $! > /run/nas{n}.pid
+            self.sh(f"""truncate -s {8 * n}M /run/nas{n}
+                setsid tgtd -f -C {n} --iscsi portal=127.0.0.{n}:3260 <&- >&- 2>&- & echo $! > /run/nas{n}.pid
                 until tgtadm -C {n} -m target -o new -t 1 -T {san.TARGET}{n}; do sleep 0.2; done
                 tgtadm -C {n} -m logicalunit -o new -t 1 -l 1 -b /run/nas{n}; tgtadm -C {n} -m target -o bind -t 1 -I ALL
                 pvesm add iscsi nas{n} --portal 127.0.0.{n} --target {san.TARGET}{n}""")
@@ -235,6 +236,7 @@ class Tgt(IscsiCase):
     def guest_on_another_path(self):
         """Without a map, udev's link leads to the path that had the last event."""
         path = self.sh(f"pvesm path {VOLUME}")
+        self.sh(f"dd if=/dev/zero of={path} bs=1M count=1 oflag=direct")  # earlier data would pass for a high count
         guest, opened = Counter(self.lab, "bare", path), self.sh(f"realpath {path}")
         guest.start(1)
         self.sh(f"udevadm trigger -w $(realpath /dev/disk/by-path/*-lun-1 | grep -vx {opened})")
