@@ -306,11 +306,11 @@ bool need_may_be_overlay(const Need *n)
         return need_is_unshared(n) && (!n->volid || (suffix && !format_from_string(suffix + 1)));
 }
 
-bool file_has_same_stem(const char *a, const char *b)
+bool file_has_same_stem(const char *overlay, const char *base)
 {
-        const char *dot = a && b ? strchr(volid_get_file_name(a), '.') : NULL;
+        const char *dot = overlay && base ? strrchr(volid_get_file_name(base), '.') : NULL;
 
-        return dot && strncmp(a, b, (size_t) (dot + 1 - a)) == 0;
+        return dot && strncmp(overlay, base, (size_t) (dot + 1 - base)) == 0;
 }
 
 /* Of a running guest only what it has open counts; else what it would open. */

@@ -156,7 +156,7 @@ enum need_lease need_get_lease(const Guest *g, const Need *n);
 /* Whether it is writable and no volume, as the overlay of an external snapshot is. */
 bool need_may_be_overlay(const Need *n);
 /* Whether libvirt would give an overlay of the one file the other's name. For paths or ids, which may be NULL. */
-bool file_has_same_stem(const char *a, const char *b);
+bool file_has_same_stem(const char *overlay, const char *base);
 /* Whether the guest writes to an overlay that is named after it. Its lease then stands for that overlay. */
 bool need_is_below_overlay(const Guest *g, const Need *n);
 /* The volume that a snapshot's file belongs to; any other id as it is. The caller frees it; NULL: out of memory. */

@@ -13,6 +13,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/domain.h"
 #include "core/guest/places.h"
+#include "core/guest/publish-running.h"
 #include "core/guest/volumes.h"
 #include "core/volume/held.h"
 #include "core/volume/managed.h"
@@ -81,11 +82,33 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
         r = job_lock_leases(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
         if (r < 0 || pid != f->pid)
                 return r;
-        r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
+        r = op == VOLUME_ACTIVATE ? job_held_ask_if_lapsed(j, volid, err) : 0;
+        if (r >= 0)
+                r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
         if (r >= 0)
                 log_info("guest %s: %s volume '%s'", f->name, op == VOLUME_ACTIVATE ? "activated" : "deactivated",
                          volid);
         return r;
+}
+
+/*
+ * The guest may end while storaged is down or has no quorum. With its process in the lease, another node can then have
+ * the volume by asking. False: try again.
+ */
+static bool tie_to_process(Job *j, const Followed *f, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = TEXTS("follow", "1");
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args, .is_part = true };
+        GuestVolumeState state;
+
+        if (job_guest_volume_state(j, volid, &state, &ignored) < 0)
+                return false;
+        if (!state.is_contested || !state.is_held || state.is_followed || state.is_moving)
+                return true;
+        return !state.is_migrating && json_add_int(args, "pid", f->pid) >= 0 &&
+               volid_split(volid, storage, &call.volname, &ignored) >= 0 && job_volume(j, &call, NULL, &ignored) >= 0;
 }
 
 /* A device stays active: whoever plugs it in again expects it to exist. */
@@ -136,6 +159,9 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         VEC_EACH (v, &now)
                 if (v->lease == NEED_LEASE_TAKE && settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0)
                         r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
+        VEC_EACH (v, &now)
+                if (r == 0 && v->lease == NEED_LEASE_TAKE && !tie_to_process(j, f, v->volid))
+                        r = DUTY_E_AGAIN;
         /* Not repeated: by then the lease may be that of another guest. */
         VEC_EACH (v, &f->volumes)
                 if (is_unplugged(v, &g, &now) && settle(j, f, &g, v->volid, VOLUME_DEACTIVATE, &why) < 0)
@@ -160,7 +186,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         f->pid = pid;
         if (pid > 0)
                 r = follow_guest(j, f, err);
-        if (r >= 0)
+        if (r == 0)
                 f->seen = seen;
         return r;
 }
@@ -171,6 +197,7 @@ static int on_status(sd_event_source *source, const struct inotify_event *event,
 {
         (void) source, (void) event;
         duty_want(core, &follow_duty, 0);
+        publish_running_soon(core);
         return 0;
 }
 
@@ -226,9 +253,11 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         r = c->follower ? update_guests(c) : -ENOMEM;
         if (r < 0)
                 return error_set(err, r, "%s: %s", "/run/libvirt/qemu", strerror(-r));
-        VEC_EACH (f, &c->follower->guests)
-                if (r != -ECANCELED && follow_if_changed(j, f, &why) < 0)
-                        r = error_set(err, why.code, "%s", why.text);
+        VEC_EACH (f, &c->follower->guests) {
+                int n = r == -ECANCELED ? 0 : follow_if_changed(j, f, &why);
+
+                r = n < 0 ? error_set(err, why.code, "%s", why.text) : r ?: n;
+        }
         return r;
 }
 

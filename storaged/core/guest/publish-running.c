@@ -134,6 +134,12 @@ static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error
         return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
 }
 
+void publish_running_soon(Core *c)
+{
+        if (membership_is_cluster(c->members))
+                duty_want(c, &publish_running_duty, START_USEC);
+}
+
 static int on_opened(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;

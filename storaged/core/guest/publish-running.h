@@ -5,3 +5,6 @@
 
 extern const Duty publish_running_duty;
 void publish_running_end(Core *c);
+
+/* A guest may have opened or closed something. */
+void publish_running_soon(Core *c);

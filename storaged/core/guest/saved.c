@@ -16,6 +16,7 @@ static const JsonField fields[] = {
         JSON_BOOL(Saved, is_restored, "is-restored", JSON_ALWAYS, JSON_LITERAL),
         JSON_BOOL(Saved, is_superseded, "is-superseded", JSON_ALWAYS, JSON_LITERAL),
         JSON_STRINGS(Saved, old_save, "old-save"),
+        JSON_STRING(Saved, managed_name, "managed-name"),
         JSON_STRING(Saved, boot, "boot"),
         JSON_UINT(Saved, clock, "clock"),
         { 0 },
@@ -68,7 +69,18 @@ static bool covers(const Saved *s, const VolumeRecords *v)
         return s->time > 0 || find_id(s, v);
 }
 
-int saved_check_none(const Core *c, const VolumeRecords *v, struct storaged_error *err)
+/* `virsh managedsave-remove` calls no hook. */
+static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (s->has_run || !s->managed_name)
+                return !s->has_run && with_files;
+        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, s->managed_name) < 0 ||
+               fs_exists(path) != 0;
+}
+
+int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
         int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
@@ -77,9 +89,26 @@ int saved_check_none(const Core *c, const VolumeRecords *v, struct storaged_erro
                 AUTO(saved_deinit) Saved s = { 0 };
 
                 r = saved_load(c, uuids.items[i], &s, err);
-                if (r >= 0 && !s.has_run && covers(&s, v))
+                if (r >= 0 && covers(&s, v) && may_be_restored(c, &s, with_files))
                         return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
                                          v->volid, c->node);
+        }
+        return r;
+}
+
+int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
+
+        VEC_EACH (uuid, &uuids) {
+                AUTO(saved_deinit) Saved s = { 0 };
+
+                /* A damaged note refuses its own guest. */
+                if (r < 0 || str_eq(*uuid, except) || saved_load(c, *uuid, &s, NULL) < 0 || s.has_run ||
+                    json_get_uint(s.leases, volid, 0) == 0)
+                        continue;
+                r = json_add_uint(s.leases, volid, 0) < 0 ? error_oom(err) : saved_store(c, *uuid, &s, err);
         }
         return r;
 }
@@ -93,6 +122,7 @@ void saved_note_save(Saved *s, const StrList *fingerprint, uint64_t time_usec)
                 VEC_EACH (part, fingerprint)
                         s->is_superseded |= strlist_has(&s->old_save, *part);
         }
+        free(TAKE(s->managed_name));
         json_object_put(TAKE(s->leases));
         json_object_put(TAKE(s->generations));
         s->time = time_usec / USEC_PER_SEC;

@@ -14,6 +14,7 @@ typedef struct Saved {
         bool is_restored;         /* if not, a guest that has run was booted instead */
         bool is_superseded;       /* the managed save is older than the last save, which went to a file */
         StrList old_save;         /* the fingerprint of the managed save that existed at the last start */
+        char *managed_name;       /* the guest's, if the last save is a managed one */
         char *boot;               /* these two: of the last event that was noted */
         uint64_t clock;
         bool exists; /* in a file */
@@ -23,8 +24,10 @@ void saved_deinit(Saved *s);
 /* Fills a zeroed note. These block, but only on the node's own disk. */
 int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err);
 int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error *err);
-/* -EBUSY if any guest's memory may need the volume. */
-int saved_check_none(const Core *c, const VolumeRecords *v, struct storaged_error *err);
+/* -EBUSY if any guest's memory may need the volume. A file from `virsh save` may also be restored on another node. */
+int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err);
+/* The volume may be written to while its lease stays, so the memory of any guest but `except` (or NULL) is outdated. */
+int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err);
 
 /* --- pure. `fingerprint`: the time and hash of libvirt's managed save; empty without one. */
 

@@ -88,7 +88,9 @@ int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, str
         if (r >= 0)
                 *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
                                             .is_contested = !v->is_local && !v->is_shared_disk,
-                                            .is_moving = v->is_moving };
+                                            .is_moving = v->is_moving,
+                                            .is_migrating = volume_is_migrating(v),
+                                            .is_followed = volume_may_have_lapsed(v, NULL) };
         return r;
 }
 

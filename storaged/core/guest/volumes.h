@@ -24,7 +24,8 @@ int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 typedef struct GuestVolumeState {
         bool is_held;      /* by this node */
         bool is_contested; /* its storage is shared, and it is no shared disk */
-        bool is_moving;
+        bool is_moving, is_migrating;
+        bool is_followed; /* its lease lapses with its guest */
 } GuestVolumeState;
 
 /* Read without a lock, so it only tells whether a call of core/volume is needed. */

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/hook/definition.h"
 
-#include "cluster/membership.h"
-#include "core/config/config.h"
 #include "core/guest/agent.h"
-#include "core/guest/definitions.h"
 #include "core/guest/places.h"
-#include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
@@ -202,61 +198,6 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                                          disk->path);
         }
         return 0;
-}
-
-/* --- disks that storage.cfg does not explain, after a mistake in it or a change of `nodes` */
-
-static bool is_stray(const Core *c, const Need *n)
-{
-        AUTO(freep) char *id = n->volid ? strndup(n->volid, strcspn(n->volid, ":")) : NULL;
-        const StorageConfig *s = id ? config_find(c->config, id) : NULL;
-
-        return n->is_drive && !n->is_readonly && !n->is_cdrom && !n->is_shareable && n->path &&
-               !(s && s->type && s->is_shared);
-}
-
-/* Local disks of two nodes may have the same path, so it takes a lease of the other node, too. */
-static int check_stray(Job *j, const Need *disk, const Guest *other, const Need *theirs, struct storaged_error *err)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
-
-        (void) job_held_volumes(j, other->node, &held, &ignored);
-        VEC_EACH (volid, &held)
-                if (theirs->volid ? volid_is_same(theirs->volid, *volid)
-                                  : str_eq(volid_get_file_name(*volid), volid_get_file_name(disk->path)))
-                        return error_set(
-                                err, -EBUSY,
-                                "disk %s is volume '%s', which is active on node '%s', but storage.cfg does not "
-                                "share its storage with this node: correct that, see `pvesm doctor`",
-                                disk->path, *volid, other->node);
-        return 0;
-}
-
-/* Such a guest may have nothing to do with storaged, so it starts if the cluster directory can't be read. */
-int job_definition_check_strays(Job *j, const Definition *d, struct storaged_error *err)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        AUTO(inventory_deinit) Inventory others = { 0 };
-        const Core *c = job_get_core(j);
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-        bool has_strays = false;
-        int r = 0;
-
-        GUEST_EACH_NEED (disk, &d->guest)
-                has_strays |= is_stray(c, disk);
-        for (size_t i = 0; has_strays && i < n; i++)
-                if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
-                        return error_oom(err);
-        (void) job_add_published_guests(j, &nodes, &others, &ignored);
-        GUEST_EACH_NEED (disk, &d->guest)
-                INVENTORY_EACH (other, &others)
-                        GUEST_EACH_NEED (theirs, other)
-                                if (r >= 0 && str_eq(theirs->path, disk->path) && is_stray(c, disk))
-                                        r = check_stray(j, disk, other, theirs, err);
-        return r;
 }
 
 /* For volumes of full size. One whose header is gone has been used as raw, and its guest must still start. */

@@ -20,6 +20,3 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err);
 /* The rest of that, which needs the volumes active. */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err);
-
-/* Refuses a disk that another node holds as a volume, although storage.cfg does not make it one here. */
-int job_definition_check_strays(Job *j, const Definition *d, struct storaged_error *err);

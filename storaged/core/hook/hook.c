@@ -12,6 +12,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/failover/agent.h"
 #include "core/hook/definition.h"
+#include "core/hook/rivals.h"
 #include "core/job/record.h"
 #include "core/migration/autostart.h"
 #include "core/migration/traces.h"
@@ -21,6 +22,7 @@
 #include "core/volume/state.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 /* After that, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
@@ -123,7 +125,7 @@ static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
         AUTO(freep) VolumeRecords *records = NULL;
 
         return job_read_lease(j, v->volid, &records, &ignored) >= 0 && volume_is_held_by(records, h->core->node) &&
-               saved_check_none(h->core, records, &ignored) < 0;
+               saved_check_none(h->core, records, true, &ignored) < 0;
 }
 
 static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
@@ -188,8 +190,8 @@ static int check_memory(Job *j, Hook *h, const GuestVolume *v, const VolumeRecor
                                  v->volid, note);
         case SAVED_RELEASED:
                 return error_set(err, -EBUSY,
-                                 "volume '%s' was released after the guest's memory was saved, so another node may "
-                                 "have changed it. Boot the guest anew with `virsh start --force-boot`. If you are "
+                                 "volume '%s' was released or written to after the guest's memory was saved, so it may "
+                                 "have changed. Boot the guest anew with `virsh start --force-boot`. If you are "
                                  "sure that it is unchanged, remove %s",
                                  v->volid, note);
         }
@@ -252,6 +254,9 @@ static int note_leases(Job *j, Hook *h, struct storaged_error *err)
         if (r < 0)
                 return r;
         saved_note_save(&h->saved, &h->event.fingerprint, 0);
+        if (str_set(&h->saved.managed_name,
+                    h->event.has_managed_save && !h->saved.is_superseded ? h->event.name : NULL) < 0)
+                return error_oom(err);
         return for_all(j, h, add_lease, err) ?: saved_store(h->core, h->event.uuid, &h->saved, err);
 }
 
@@ -293,11 +298,14 @@ static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
         return json_add_uint(h->core->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0 ? error_oom(err) : 0;
 }
 
+static bool is_announced(const Hook *h)
+{
+        return h->event.time_usec < json_get_uint(h->core->announced, h->event.uuid, 0) + ANNOUNCED_USEC;
+}
+
 static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
 {
-        uint64_t announced_usec = json_get_uint(h->core->announced, h->event.uuid, 0);
-
-        return h->event.time_usec < announced_usec + ANNOUNCED_USEC ? try_all(j, h, ask_for_ticket, err) : 0;
+        return is_announced(h) ? try_all(j, h, ask_for_ticket, err) : 0;
 }
 
 static int on_restore(Job *j, Hook *h, struct storaged_error *err)
@@ -312,7 +320,7 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const Migration *m = &h->migration;
-        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: job_definition_check_strays(j, &h->definition, err);
+        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name || is_announced(h) ? 0 : job_rivals_check(j, &h->definition.guest, err));
 
         if (r < 0)
                 return r;
@@ -322,6 +330,16 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
         return !m->name && h->volumes.n > 0 ? autostart_check(h->core, h->event.name, err) : 0;
 }
 
+static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct storaged_error *err)
+{
+        int r = call_volume(j, VOLUME_ACTIVATE, v, err);
+
+        if (r >= 0 && v->lease == NEED_LEASE_TAKE)
+                return saved_note_change(h->core, v->volid, h->event.uuid, err);
+        /* libvirt knows whether the guest may start without it. */
+        return r == -ENOENT ? warn(h, err->text, err) : r;
+}
+
 /* A refused start leaves nothing active. */
 static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
 {
@@ -329,7 +347,7 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
         size_t n = 0;
         int r = 0;
 
-        while (n < h->volumes.n && (r = call_volume(j, VOLUME_ACTIVATE, &h->volumes.items[n], err)) >= 0)
+        while (n < h->volumes.n && (r = activate_for_start(j, h, &h->volumes.items[n], err)) >= 0)
                 n++;
         if (r >= 0 || hook_error_may_pass(r))
                 return r;
@@ -367,6 +385,21 @@ static int (*const handlers[HOOK_OPERATION_MAX])(Job *j, Hook *h, struct storage
         [HOOK_RELEASE] = on_release,
 };
 
+/* Its device has to be activated on each node. */
+static int add_if_shared_disk(Job *j, Hook *h, const Need *n, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        if (h->event.operation != HOOK_PREPARE || !path_is_device(n->path ?: "") ||
+            job_read_records(j, n->volid, &records, &ignored) < 0 || !records->is_shared_disk)
+                return 0;
+        return VEC_PUSH(&h->volumes, ((GuestVolume) { .lease = NEED_LEASE_TAKE })) < 0 ||
+                               str_set(&h->volumes.items[h->volumes.n - 1].volid, n->volid) < 0
+                       ? error_oom(err)
+                       : 0;
+}
+
 /* A volume that other guests may share counts only if this node has its lease. */
 static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 {
@@ -374,6 +407,9 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
         Guest *g = &h->definition.guest;
         int r = job_guest_add_bases(j, g, err) ?: job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
 
+        GUEST_EACH_NEED (n, g)
+                if (r >= 0 && n->is_drive && n->is_shareable && n->volid && !guest_volumes_find(&all, n->volid))
+                        r = add_if_shared_disk(j, h, n, err);
         VEC_EACH (v, &all) {
                 GuestVolumeState state = { .is_held = true };
 

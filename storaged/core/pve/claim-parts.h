@@ -54,7 +54,6 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
 /* claim-release.c */
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);
-int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err);
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
 /* claim-share.c */

@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "core/guest/saved.h"
 #include "core/job/record.h"
-#include "core/nodes/node-call.h"
 #include "core/volume/volume-job.h"
 #include "host/guest-process.h"
 
@@ -59,35 +58,13 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
         }
 }
 
-/* 1 if the holder needed the volume only while a guest ran there, and has now given it up. */
-int claim_ask_if_lapsed(Job *j, const Claim *c, struct storaged_error *err)
-{
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        NodeCall call = { .method = "POST",
-                          .path = { "storage", c->storage, "release" },
-                          .form = { { "volume", c->volid }, { "if-lapsed", "1" } } };
-        AUTO(freep) VolumeRecords *v = NULL;
-        int r = job_read_lease(j, c->volid, &v, err);
-
-        if (r < 0)
-                return r;
-        call.node = volume_get_holder(v);
-        if (volume_get_place(v, c->core->node) != HELD_ELSEWHERE ||
-            !volume_may_have_lapsed(v, json_get_string(json_get(c->core->node_records, call.node), "boot")))
-                return 0;
-        if (job_node_call(j, &call, NULL, &why) >= 0)
-                return 1;
-        log_info("%s", why.text);
-        return job_check_stop(j, err);
-}
-
 static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
         char boot[BOOT_ID_SIZE] = "";
 
         (void) boot_id_read(boot);
         if (volume_is_held_by(v, c->core->node) && volume_may_have_lapsed(v, boot))
-                return saved_check_none(c->core, v, err);
+                return saved_check_none(c->core, v, true, err);
         return volume_is_free(v) ? 0 : volume_refuse(v, err);
 }
 
@@ -105,6 +82,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         (void) ret;
         if (r >= 0 && c->options.if_lapsed)
                 r = check_lapsed(c, v.records, err);
+        else if (r >= 0 && volume_is_held_by(v.records, here))
+                r = saved_check_none(c->core, v.records, false, err);
         if (r < 0)
                 return r;
         /* Check the activating process before the guests, or a starting guest is missed. */

@@ -15,6 +15,7 @@
 #include "core/ha/store/fenceable.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
+#include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
 #include "wire/json-build.h"
@@ -143,8 +144,11 @@ int activation_enter(Job *j, VolumeJob *v, enum access_step step, struct storage
                            clock_usec(CLOCK_REALTIME));
         assert(lease_holds(&records->lease, v->core->node));
         (void) boot_id_read(boot); /* without it, the lease never lapses */
-        has_changed = lease_set_boot(&records->lease, v->core->node, boot) || records->lease.is_followed;
-        records->lease.is_followed = false;
+        has_changed = lease_set_boot(&records->lease, v->core->node, boot);
+        if (records->lease.is_followed && !volume_find_activator(records, v->core->node)) {
+                records->lease.is_followed = false;
+                has_changed = true;
+        }
         if (note_process(v) || has_changed || step != ACCESS_GRANT)
                 r = job_store_records(j, records, RECORDS_LEASE, v->lock, err);
         if (r < 0)
@@ -198,12 +202,17 @@ static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
         return job_aside(j, find_rival_lun, v->records, err);
 }
 
-/* The guest has the volume open already, and keeps it in whichever mode it was given. */
-static int follow(Job *j, VolumeJob *v, struct storaged_error *err)
+static int follow(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)
 {
         VolumeRecords *records = v->records;
 
-        lease_take(&records->lease, records->ids[records->home].volid, v->core->node, clock_usec(CLOCK_REALTIME));
+        /* A lease that was taken for a start follows only a known process, whose end is certain to show. */
+        if (json_get(v->args, "pid") ? step != ACCESS_GRANT || lease_is_shared(&records->lease) || !note_process(v)
+                                     : step != ACCESS_TAKE)
+                return 0;
+        if (step == ACCESS_TAKE)
+                lease_take(&records->lease, records->ids[records->home].volid, v->core->node,
+                           clock_usec(CLOCK_REALTIME));
         records->lease.is_followed = true;
         return job_store_records(j, records, RECORDS_LEASE, v->lock, err) ?: job_fenceable_check(j, v->storage, err);
 }
@@ -217,7 +226,7 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
         if (step < 0)
                 return step;
         if (json_get(v->args, "follow"))
-                return step == ACCESS_TAKE ? follow(j, v, err) : 0;
+                return follow(j, v, step, err);
         /* A holder stays a writer: as a reader it would admit another writer. */
         if (intent == TO_VIEW && lease_holds(&records->lease, v->core->node))
                 return activation_set_mode(j, v, get_mode(records), err);

@@ -4,11 +4,14 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "cluster/file-cache.h"
+#include "core/nodes/node-call.h"
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
 #include "core/volume/lock.h"
 #include "core/volume/records.h"
+#include "core/volume/state.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -130,6 +133,30 @@ static int is_held_by(Core *c, void *data, struct storaged_error *err)
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err)
 {
         return job_aside(j, is_held_by, &(Question) { volid, node }, err);
+}
+
+int job_held_ask_if_lapsed(Job *j, const char *volid, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        NodeCall call = { .method = "POST",
+                          .path = { "storage", storage, "release" },
+                          .form = { { "volume", volid }, { "if-lapsed", "1" } } };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Core *c = job_get_core(j);
+        const char *volname;
+        int r = volid_split(volid, storage, &volname, err) ?: job_read_lease(j, volid, &v, err);
+
+        if (r < 0)
+                return r;
+        call.node = volume_get_holder(v);
+        if (volume_get_place(v, c->node) != HELD_ELSEWHERE ||
+            !volume_may_have_lapsed(v, json_get_string(json_get(c->node_records, call.node), "boot")))
+                return 0;
+        if (job_node_call(j, &call, NULL, &why) >= 0)
+                return 1;
+        log_info("%s", why.text);
+        return job_check_stop(j, err);
 }
 
 int job_held_drop_followed(Job *j, const char *volid, struct storaged_error *err)

@@ -10,6 +10,7 @@ import socket
 import sys
 import threading
 import unittest
+import zlib
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from harness import IS_ASAN, main, run, wait_until
@@ -135,6 +136,73 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "create", str(reader))
         self.virsh(n1, "destroy", "reader")
         self.virsh(n1, "start", "web")
+
+    def variant(self, node, name, disk, *changes):
+        """The file of another guest, whose process its node can see."""
+        text = DOMAIN.format(disk=disk).replace("</domain>", OF_NODE.format(root=node.root) + "</domain>")
+        if name != "web":
+            text = text.replace(">web<", f">{name}<").replace("9f0e0f5e", f"{zlib.crc32(name.encode()):08x}")
+        for old, new in changes:
+            text = text.replace(old, new)
+        pathlib.Path(self.tmp, "variant.xml").write_text(text)
+        return self.tmp + "/variant.xml"
+
+    def test_a_lease_lapses_with_its_guest(self):
+        n1, n2 = self.nodes
+        lease = pathlib.Path(self.shared, "priv/storaged/leases/pool", self.volid[5:].replace("/", "%2F"))
+        self.virsh(n1, "define", self.domain)  # n1 can't see this QEMU among its processes, and must not conclude anything from that
+        for end in ("managedsave", "managedsave-remove"), ("destroy",):
+            self.virsh(n1, "start", "web")
+            wait_until(lambda: "followed" in lease.read_text(), "the lease is tied to QEMU")
+            self.assertIn("n1", self.virsh(n2, "create", self.domain, check=False).err)
+            if len(end) > 1:
+                self.virsh(n1, end[0], "web")
+                self.assertIn("n1", self.virsh(n2, "create", self.domain, check=False).err)
+                self.virsh(n1, end[1], "web")
+            else:
+                n1.d.pvesm("set", "pool", "--disable", "1")
+                self.virsh(n1, end[0], "web")
+                n1.d.pvesm("set", "pool", "--disable", "0")
+            self.assertEqual(self.held(), [("n1", 1)])
+            self.virsh(n2, "create", self.domain)
+            self.virsh(n2, "destroy", "web")
+
+    def test_nobody_writes_below_an_overlay(self):
+        n1, n2 = self.nodes
+        path = n1.d.path(self.volid)
+        self.virsh(n1, "define", self.variant(n1, "web", path))
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "snapshot-create-as", "web", "s", "--disk-only", "--no-metadata", "--diskspec", f"vda,file={self.tmp}/pool/overlay.qcow2")
+        self.virsh(n1, "destroy", "web")
+        records = pathlib.Path(self.shared, "priv/storaged")
+        wait_until(lambda: "backing" in (records / "definitions/n1.json").read_text(), "the overlay is published")
+        self.assertIn("with newer data", self.virsh(n2, "create", self.domain, check=False).err)
+        self.virsh(n2, "create", self.variant(n2, "other", path))
+        self.assertIn("guest other on node 'n2' is writing", self.virsh(n1, "start", "web", check=False).err)
+        self.virsh(n2, "destroy", "other")
+        self.virsh(n1, "start", "web")
+        wait_until(lambda: self.volid in (records / "running/n1.json").read_text(), "its use is published")
+        self.assertIn("runs on an overlay", self.virsh(n2, "create", self.variant(n2, "other", path), check=False).err)
+
+    def test_what_libvirt_would_start_starts(self):
+        n1, n2 = self.nodes
+        path = n1.d.path(self.volid)
+        self.virsh(n1, "create", self.variant(n1, "optional", path.replace("disk-0", "disk-7"), ("<source ", "<source startupPolicy='optional' ")))
+        base = os.path.dirname(path) + "/ubuntu-22.04-base.qcow2"
+        run("qemu-img", "create", "-f", "qcow2", base, "16M")
+        for n in n1, n2:
+            clone = base.replace("base.qcow2", n.name + ".img")
+            run("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", base, clone)
+            self.virsh(n, "create", self.variant(n, "clone" + n.name, clone, ("'raw'", "'qcow2'")))
+
+    def test_memory_is_refused_after_a_rollback(self):
+        n1 = self.n1
+        volid = n1.d.alloc("pool", 101, format="qcow2")
+        n1.d.pvesm("snapshot", volid, "old")
+        self.virsh(n1, "create", self.variant(n1, "web", n1.d.path(volid), ("'raw'", "'qcow2'")))
+        self.virsh(n1, "save", "web", self.tmp + "/memory")
+        n1.d.pvesm("snapshot", "rollback", volid, "old")
+        self.assertIn("written to after", self.virsh(n1, "restore", self.tmp + "/memory", check=False).err)
 
     def state(self, node):
         return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()

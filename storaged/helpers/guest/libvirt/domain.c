@@ -71,6 +71,12 @@ static bool can_unmap(virConnect *connection, const xmlNode *driver)
                (connection && virConnectGetVersion(connection, &version) >= 0 && version < 9001000);
 }
 
+/* With shareBacking, QEMU never opens a transient disk's own file for writing. */
+static bool is_only_read(const xmlNode *disk)
+{
+        return xml_child(disk, "readonly") || str_eq(xml_get(xml_child(disk, "transient"), "shareBacking"), "yes");
+}
+
 static int describe_disk(virConnect *connection, const xmlNode *node, bool is_live, json_object *places,
                          json_object *disk)
 {
@@ -85,7 +91,7 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
             (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
             (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
             (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
-            json_add_bool01(disk, "readonly", xml_child(node, "readonly")) < 0 ||
+            json_add_bool01(disk, "readonly", is_only_read(node)) < 0 ||
             json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
             json_add_bool01(disk, "cdrom", str_eq(xml_get(node, "device"), "cdrom")) < 0 ||
             json_add_string(disk, "pinned", why_disk_is_pinned(node, is_live)) < 0)
@@ -109,7 +115,7 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
                 if (r >= 0 && known && !json_get(known, "pinned"))
                         r = json_add_string(known, "pinned",
                                             is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned"));
-                if (r >= 0 && known && !xml_child(node, "readonly"))
+                if (r >= 0 && known && !is_only_read(node))
                         r = json_add_bool01(known, "readonly", false);
                 if (r >= 0 && name)
                         r = json_add_bool01(known ?: disk, flag, true);
