@@ -102,8 +102,8 @@ int filestore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret
 int filestore_free(void *self, STORAGED_VOL, STORAGED_ERR);
 int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR);
 int filestore_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR);
+/* There is no deactivation, so the lease of a file can end while its mount hangs. */
 int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR);
-int filestore_deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata, STORAGED_ERR);
 int filestore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
 int filestore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR);
@@ -134,20 +134,19 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, STORAGED_ERR
 int filestore_set_notes(void *self, STORAGED_VOL, const char *notes, STORAGED_ERR);
 int filestore_set_protected(void *self, STORAGED_VOL, bool is_protected, STORAGED_ERR);
 
-#define FILESTORE_OPERATIONS                                                                                    \
-        .health = filestore_health, .repair = filestore_repair, .list = filestore_list, .stat = filestore_stat, \
-        .alloc = filestore_alloc, .free = filestore_free, .resize = filestore_resize, .path = filestore_path,   \
-        .activate_volume = filestore_activate_volume, .deactivate_volume = filestore_deactivate_volume,         \
-        .holders = filestore_holders, .snapshot = filestore_snapshot, .rollback = filestore_rollback,           \
-        .check_rollback = filestore_check_rollback, .check_delete_snapshot = filestore_check_delete_snapshot,   \
-        .delete_snapshot = filestore_delete_snapshot, .list_snapshots = filestore_list_snapshots,               \
-        .clone = filestore_clone, .template = filestore_template, .rename = filestore_rename,                   \
-        .export_stream = filestore_export_stream, .import_stream = filestore_import_stream,                     \
-        .upload = filestore_upload, .partial = filestore_partial, .set_notes = filestore_set_notes,             \
-        .set_protected = filestore_set_protected, .list_chain = filestore_list_chain,                           \
-        .step_chain = filestore_step_chain, .reserve_partial = filestore_reserve_partial,                       \
-        .list_partials = filestore_list_partials, .remove_partial = filestore_remove_partial,                   \
-        .open_appliance = filestore_open_appliance
+#define FILESTORE_OPERATIONS                                                                                        \
+        .health = filestore_health, .repair = filestore_repair, .list = filestore_list, .stat = filestore_stat,     \
+        .alloc = filestore_alloc, .free = filestore_free, .resize = filestore_resize, .path = filestore_path,       \
+        .activate_volume = filestore_activate_volume, .holders = filestore_holders, .snapshot = filestore_snapshot, \
+        .rollback = filestore_rollback, .check_rollback = filestore_check_rollback,                                 \
+        .check_delete_snapshot = filestore_check_delete_snapshot, .delete_snapshot = filestore_delete_snapshot,     \
+        .list_snapshots = filestore_list_snapshots, .clone = filestore_clone, .template = filestore_template,       \
+        .rename = filestore_rename, .export_stream = filestore_export_stream,                                       \
+        .import_stream = filestore_import_stream, .upload = filestore_upload, .partial = filestore_partial,         \
+        .set_notes = filestore_set_notes, .set_protected = filestore_set_protected,                                 \
+        .list_chain = filestore_list_chain, .step_chain = filestore_step_chain,                                     \
+        .reserve_partial = filestore_reserve_partial, .list_partials = filestore_list_partials,                     \
+        .remove_partial = filestore_remove_partial, .open_appliance = filestore_open_appliance
 
 /* To see which images QEMU has open; to run programs as another user (untrusted.h), and to end them. */
 #define FILESTORE_CAPABILITIES " CAP_SYS_PTRACE CAP_SETUID CAP_SETGID CAP_KILL"

@@ -134,12 +134,3 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
                        ? chain_settle_rename(fs, vol, err)
                        : 0;
 }
-
-int filestore_deactivate_volume(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
-{
-        (void) self;
-        (void) vol;
-        (void) snap;
-        (void) err;
-        return 0;
-}

@@ -269,7 +269,7 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
                 return r;
         if (!core_find_usable(c, s->storage, err))
                 return err->code;
-        activates = type_has_op(config->type, SCHEMA_OP_DEACTIVATE_VOLUME);
+        activates = type_has_op(config->type, SCHEMA_OP_ACTIVATE_VOLUME);
         s->is_shared = config->is_shared;
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL }, &s->guests, err);
         if (r >= 0 && s->is_check)

@@ -605,7 +605,6 @@ static void activate_volume_looks_for_it(void **state)
         must_alloc(100, STORAGED_FORMAT_RAW, MIB, NULL);
         must(dir_plugin.activate_volume(fx.self, vol("100/vm-100-disk-0.raw"), NULL, STORAGED_ACTIVATION_EXCLUSIVE,
                                         &fx.err));
-        must(dir_plugin.deactivate_volume(fx.self, vol("100/vm-100-disk-0.raw"), NULL, &fx.err));
         assert_int_equal(
                 dir_plugin.activate_volume(fx.self, vol("100/none.raw"), NULL, STORAGED_ACTIVATION_EXCLUSIVE, &fx.err),
                 -ENOENT);
