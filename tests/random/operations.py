@@ -362,9 +362,9 @@ def autostart(w, step, hold):
     w.guest.has_autostart = True
 
 
-@verb(running, no_overlay, unlocked, owners=LIBVIRT, weight=2)
+@verb(running, no_overlay, unlocked, lambda w, step: not w.has_local_disk(), owners=LIBVIRT, weight=2)
 def overlay(w, step, hold):
-    """The first half of the usual backup script."""
+    """The first half of the usual backup script. The checks can't follow an overlay on a node's own storage."""
     below = w.guest.volumes
     name = f"nightly{next(w.numbers)}"
     w.guest.virsh("snapshot-create-as", f"{name} --disk-only --atomic --no-metadata")
