@@ -29,6 +29,7 @@ typedef struct Luns Luns;
 typedef struct MultipathConfig MultipathConfig;
 typedef struct Membership Membership;
 typedef struct Recovery Recovery;
+struct VolumeRecords;
 typedef struct Offload Offload;
 typedef struct Gather Gather;
 typedef struct Proofs Proofs;
@@ -120,10 +121,11 @@ struct Core {
         VolumeHold *holds;                          /* core/volume/hold.c */
         json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
         json_object *announced;                     /* core/hook/hook.c: when libvirt has announced a guest, by UUID */
-        Recovery *recovery;                         /* core/volume/migrate.h */
-        unsigned gone_after_s, node_grace_s;        /* DaemonOptions */
-        unsigned stall_wait_s;                      /* likewise */
-        uint32_t *containers;                       /* the ids of all containers in the cluster directory */
+        void (*on_ticket)(Core *c, const struct VolumeRecords *v); /* with `recovery`: one was read or written */
+        Recovery *recovery;                                        /* core/volume/migrate.h */
+        unsigned gone_after_s, node_grace_s;                       /* DaemonOptions */
+        unsigned stall_wait_s;                                     /* likewise */
+        uint32_t *containers; /* the ids of all containers in the cluster directory */
         size_t n_containers;
         struct {
                 char digest[DIGEST_SHA1_HEX]; /* of the storage.cfg for which an update was begun */

@@ -65,6 +65,7 @@ typedef struct Need {
         bool is_in_snapshot;
         bool is_readonly, is_cdrom, is_shareable;
         bool can_unmap, has_zero_detection; /* libvirt's copy of the disk keeps holes; it also makes them of zeroes */
+        bool is_optional;                   /* the guest starts without it */
         bool never_pauses;                  /* if it is full, the write fails: werror=report or ignore */
         bool has_fixed_chain;               /* libvirt takes its layers from the definition, not from the image */
         bool is_everywhere;                 /* the configuration says that the path exists on all nodes */

@@ -6,6 +6,7 @@
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
+#include "core/guest/domain.h"
 #include "core/guest/migration.h"
 #include "core/volume/migrate.h"
 #include "wire/volname.h"
@@ -49,6 +50,8 @@ static void migrate(Request *r)
                 request_fail_status(r, 400, "volume", "give either a volume or the vmid of a guest");
         else if (call.op == MIGRATE_PREPARE && !target)
                 request_fail_status(r, 400, "target", "no target node was given");
+        else if (request_get(r, "uuid") && domain_is_staying(r->core, request_get(r, "uuid")))
+                request_fail_status(r, 409, "uuid", "it runs on another node, which is not migrating it");
         else
                 migrate_call(r->core, &call, request_on_reply, r);
 }
@@ -70,6 +73,9 @@ static const ParamSpec migrate_params[] = {
           .type = PARAM_NAME,
           .max_length = 63,
           .description = "Target node; commit and abort only check it." },
+        { .name = "uuid",
+          .max_length = 36,
+          .description = "Refuse if this guest of libvirt runs on the node, and libvirt is not migrating it." },
         { .name = "timeout",
           .type = PARAM_INTEGER,
           .min = 10,

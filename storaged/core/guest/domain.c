@@ -7,8 +7,9 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "core/guest/agent.h"
-#include "core/guest/inventory.h"
 #include "wire/json-struct.h"
+
+#define STATUS_MAX (16u << 20)
 
 static const char *const ends[] = {
         [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
@@ -70,10 +71,40 @@ int domain_list_names(const Core *c, const char *top, StrList *ret, struct stora
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't list /%s/libvirt/qemu: %s", top, strerror(-r)) : 0;
 }
 
+char *domain_find_status(const Core *c, const char *text)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) domain_list_names(c, "run", &names, NULL);
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *path = NULL, *status = NULL;
+
+                if (str_printf(&path, "%s/run/libvirt/qemu/%s.xml", c->paths.root, *name) >= 0 &&
+                    fs_read_file(path, STATUS_MAX, &status, NULL) >= 0 && strstr(status, text))
+                        return TAKE(status);
+        }
+        return NULL;
+}
+
+bool domain_is_staying(const Core *c, const char *uuid)
+{
+        AUTO(freep) char *element = NULL, *status = NULL;
+
+        if (str_printf(&element, "<uuid>%s</uuid>", uuid) >= 0)
+                status = domain_find_status(c, element);
+        return status && !strstr(status, "async='migration out'");
+}
+
+static bool has_hook_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/etc/libvirt/hooks/%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
 bool domain_has_hook(const Core *c)
 {
-        return inventory_has_file(c, "/etc/libvirt/hooks/qemu") ||
-               inventory_has_file(c, "/etc/libvirt/hooks/qemu.d/storaged");
+        return has_hook_file(c, "qemu") || has_hook_file(c, "qemu.d/storaged");
 }
 
 /* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */

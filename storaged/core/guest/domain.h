@@ -57,3 +57,8 @@ int job_domain_define(Job *j, const char *xml, struct storaged_error *err);
 /* Any operation of storaged-libvirt that takes a name. It adds to `args`. `name`, `args` and `ret` may be NULL. */
 int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
                     struct storaged_error *err);
+
+/* The first of libvirt's status files that contains the text, or NULL. The caller frees it. */
+char *domain_find_status(const Core *c, const char *text);
+/* Whether libvirt's files show that this guest runs here, and is not being migrated away. */
+bool domain_is_staying(const Core *c, const char *uuid);

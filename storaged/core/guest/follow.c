@@ -10,12 +10,14 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/domain.h"
 #include "core/guest/places.h"
 #include "core/guest/publish-running.h"
+#include "core/guest/saved.h"
 #include "core/guest/volumes.h"
-#include "core/volume/held.h"
+#include "core/volume/lapse.h"
 #include "core/volume/managed.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
@@ -82,7 +84,7 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
         r = job_lock_leases(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
         if (r < 0 || pid != f->pid)
                 return r;
-        r = op == VOLUME_ACTIVATE ? job_held_ask_if_lapsed(j, volid, err) : 0;
+        r = op == VOLUME_ACTIVATE ? job_lapse_ask(j, volid, err) : 0;
         if (r >= 0)
                 r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
         if (r >= 0)
@@ -105,9 +107,9 @@ static bool tie_to_process(Job *j, const Followed *f, const char *volid)
 
         if (job_guest_volume_state(j, volid, &state, &ignored) < 0)
                 return false;
-        if (!state.is_contested || !state.is_held || state.is_followed || state.is_moving)
+        if (!state.is_contested || !state.is_held || state.is_followed)
                 return true;
-        return !state.is_migrating && json_add_int(args, "pid", f->pid) >= 0 &&
+        return !state.is_migrating && !state.is_moving && json_add_int(args, "pid", f->pid) >= 0 &&
                volid_split(volid, storage, &call.volname, &ignored) >= 0 && job_volume(j, &call, NULL, &ignored) >= 0;
 }
 
@@ -157,7 +159,8 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         if (!may_take_leases(&g))
                 return 0;
         VEC_EACH (v, &now)
-                if (v->lease == NEED_LEASE_TAKE && settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0)
+                if (v->lease == NEED_LEASE_TAKE && (saved_note_change(job_get_core(j), v->volid, g.uuid, &why)
+                                                            ?: settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why)) < 0)
                         r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
         VEC_EACH (v, &now)
                 if (r == 0 && v->lease == NEED_LEASE_TAKE && !tie_to_process(j, f, v->volid))
@@ -291,7 +294,7 @@ static int follow_volume(Job *j, enum volume_op op, const char *volid, struct st
         int r = args ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
 
         if (r >= 0 && op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
-                return job_held_drop_followed(j, volid, err);
+                return job_lapse_drop(j, volid, err);
         return r < 0 ? r : job_volume(j, &call, NULL, err);
 }
 
@@ -349,6 +352,23 @@ static bool is_needed(const Inventory *running, const char *volid)
         return false;
 }
 
+/* Without its storage on this node, no open file is known as that volume. So it takes a closer look, or the storage. */
+static bool may_be_needed_unseen(Job *j, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO(inventory_deinit) Inventory running = { 0 };
+        const StorageConfig *s = storage ? config_find(job_get_core(j)->config, storage) : NULL;
+
+        if (!s || !s->type)
+                return true;
+        if (core_find_usable(job_get_core(j), storage, NULL))
+                return false;
+        return job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = volid }, &running, &ignored) <
+                       0 ||
+               is_needed(&running, volid);
+}
+
 /* A lease that can't be released now is given up when another node asks for it. */
 int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrList *ret_kept,
                     struct storaged_error *err)
@@ -356,10 +376,11 @@ int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrLi
         JSON_EACH (row, volids) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *volid = json_object_get_string(row) ?: "";
+                bool is_kept = is_needed(running, volid) || may_be_needed_unseen(j, volid);
 
-                if (is_needed(running, volid) && strlist_adds(ret_kept, volid) < 0)
+                if (is_kept && strlist_adds(ret_kept, volid) < 0)
                         return error_oom(err);
-                if (!is_needed(running, volid) && follow_volume(j, VOLUME_DEACTIVATE, volid, &why) < 0)
+                if (!is_kept && follow_volume(j, VOLUME_DEACTIVATE, volid, &why) < 0)
                         log_info("volume '%s' keeps its lease: %s", volid, why.text);
         }
         return job_check_stop(j, err);

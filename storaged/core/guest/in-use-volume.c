@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
+#include "core/guest/definitions.h"
 #include "core/guest/overlays.h"
 #include "core/nodes/running.h"
 #include "core/guest/switch.h"
@@ -273,6 +274,27 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
 
 /* --- leases */
 
+/* A file is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
+static int check_backing(Job *j, const Checked *g, const Inventory *there, const StrList *nodes,
+                         struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory defined = { 0 };
+        int r = there->guests.n > 0 && strchr(g->volid, '/') ? job_add_published_guests(j, nodes, &defined, err) : 0;
+
+        INVENTORY_EACH (guest, there) {
+                const Guest *definition = guest->uuid ? inventory_find_named(&defined, guest->uuid) : NULL;
+                const Need *open = guest_find_need(guest, g->volid),
+                           *n = definition ? guest_find_need(definition, g->volid) : open;
+
+                if (r >= 0 && strchr(g->volid, '/') && open && open->is_attached && n && n->role == NEED_BACKING)
+                        return error_set(
+                                err, -EBUSY,
+                                "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
+                                guest->id, guest->node, g->volid);
+        }
+        return r;
+}
+
 /* A guest that was started without storaged has no lease. Its <vmid>.conf or its node's record says which node to ask.
  */
 static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
@@ -298,7 +320,7 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
                 q.node = nodes.items[i];
                 r = job_inventory(j, &q, &there, err);
         }
-        return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err);
+        return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err) ?: check_backing(j, g, &there, &nodes, err);
 }
 
 /* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */

@@ -139,7 +139,7 @@ typedef struct Asking {
         const InventoryQuery *query;
         StrList nodes;     /* still to be asked */
         StrList answered;  /* including this node */
-        StrList unsure;    /* their cluster file system hangs, so they know only what runs there */
+        StrList unsure;    /* their cluster file system hangs or is down, so they know only what runs there */
         StrList absent;    /* members that don't have the storage */
         Inventory running; /* from the records of online nodes that are silent */
         bool is_shared;
@@ -254,7 +254,8 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
                 else if (code == -EINVAL && strchr(path, '?'))
                         r = strlist_adds(&a->nodes, answer->node);
-                else if (code == -ETIME && strstr(answer->err.text, fs_strerror(-ETIMEDOUT)))
+                else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
+                         strstr(answer->err.text, fs_strerror(-ENOTCONN)))
                         r = strlist_adds(&a->unsure, answer->node);
                 else if ((r = do_records_count(j, a, answer->node, code)) == 0)
                         return error_set(err, code, "can't list the guests of node %s: %s", answer->node,

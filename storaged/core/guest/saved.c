@@ -69,6 +69,19 @@ static bool covers(const Saved *s, const VolumeRecords *v)
         return s->time > 0 || find_id(s, v);
 }
 
+static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *node)
+{
+        const Tenure now = volume_get_tenure(v, node);
+        const char *id = find_id(s, v);
+
+        if (now.generation == 0 || (id && json_get_uint(s->leases, id, 0) == 0)) /* see saved_note_change() */
+                return false;
+        if (s->time > 0) /* a generation is the time at which the lease was taken, or later */
+                return s->time_usec > 0 ? now.generation <= s->time_usec : now.since_s <= s->time;
+        return id && json_get_uint(s->leases, id, 0) == now.since_s &&
+               json_get_uint(s->generations, id, now.generation) == now.generation;
+}
+
 /* `virsh managedsave-remove` calls no hook. */
 static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
 {
@@ -89,7 +102,7 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
                 AUTO(saved_deinit) Saved s = { 0 };
 
                 r = saved_load(c, uuids.items[i], &s, err);
-                if (r >= 0 && covers(&s, v) && may_be_restored(c, &s, with_files))
+                if (r >= 0 && is_unchanged(&s, v, c->node) && may_be_restored(c, &s, with_files))
                         return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
                                          v->volid, c->node);
         }
@@ -106,8 +119,9 @@ int saved_note_change(const Core *c, const char *volid, const char *except, stru
 
                 /* A damaged note refuses its own guest. */
                 if (r < 0 || str_eq(*uuid, except) || saved_load(c, *uuid, &s, NULL) < 0 || s.has_run ||
-                    json_get_uint(s.leases, volid, 0) == 0)
+                    json_get_uint(s.leases, volid, s.time) == 0)
                         continue;
+                s.leases = s.leases ?: json_object_new_object();
                 r = json_add_uint(s.leases, volid, 0) < 0 ? error_oom(err) : saved_store(c, *uuid, &s, err);
         }
         return r;
@@ -115,19 +129,19 @@ int saved_note_change(const Core *c, const char *volid, const char *except, stru
 
 /* --- events */
 
-void saved_note_save(Saved *s, const StrList *fingerprint, uint64_t time_usec)
+int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec)
 {
         if (s->has_run) {
                 s->is_superseded = false;
                 VEC_EACH (part, fingerprint)
                         s->is_superseded |= strlist_has(&s->old_save, *part);
         }
-        free(TAKE(s->managed_name));
         json_object_put(TAKE(s->leases));
         json_object_put(TAKE(s->generations));
         s->time = time_usec / USEC_PER_SEC;
         s->time_usec = time_usec;
         s->has_run = s->is_restored = false;
+        return str_set(&s->managed_name, fingerprint->n > 0 && !s->is_superseded ? name : NULL);
 }
 
 int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
@@ -157,19 +171,6 @@ int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
 }
 
 /* --- decisions */
-
-static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *node)
-{
-        const Tenure now = volume_get_tenure(v, node);
-        const char *id = find_id(s, v);
-
-        if (now.generation == 0)
-                return false;
-        if (s->time > 0) /* a generation is the time at which the lease was taken, or later */
-                return s->time_usec > 0 ? now.generation <= s->time_usec : now.since_s <= s->time;
-        return id && json_get_uint(s->leases, id, 0) == now.since_s &&
-               json_get_uint(s->generations, id, now.generation) == now.generation;
-}
 
 bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)
 {

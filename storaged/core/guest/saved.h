@@ -29,11 +29,10 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
 /* The volume may be written to while its lease stays, so the memory of any guest but `except` (or NULL) is outdated. */
 int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err);
 
-/* --- pure. `fingerprint`: the time and hash of libvirt's managed save; empty without one. */
+/* --- pure; an int is 0 or -ENOMEM. `fingerprint`: the time and hash of libvirt's managed save; empty without one. */
 
 /* `time_usec`: 0 if saved_add_lease() follows for each volume. */
-void saved_note_save(Saved *s, const StrList *fingerprint, uint64_t time_usec);
-/* These two return 0 or -ENOMEM. */
+int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec);
 int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node);
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted);
 /* Whether the volume stays on the node when the guest has ended. */

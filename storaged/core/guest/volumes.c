@@ -58,7 +58,7 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
         /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
         if (volume_info(job_get_core(j), volid, &info, &ignored) < 0)
                 return 0;
-        if (VEC_PUSH(all, (GuestVolume) { .lease = lease }) < 0)
+        if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
                 return error_oom(err);
         v = &all->items[all->n - 1];
         v->volid = TAKE(volid);

@@ -9,6 +9,7 @@ typedef struct GuestVolume {
         char *volid;
         char *path; /* by which the guest has it; or NULL */
         enum need_lease lease;
+        bool is_optional;
 } GuestVolume;
 
 typedef VEC(GuestVolume) GuestVolumes;

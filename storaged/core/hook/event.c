@@ -41,8 +41,7 @@ int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *
 static int change_note(Saved *s, const HookEvent *e)
 {
         if (e->operation == HOOK_STOPPED && str_eq(e->job, "save")) {
-                saved_note_save(s, &e->fingerprint, e->time_usec);
-                return 1;
+                return saved_note_save(s, e->name, &e->fingerprint, e->time_usec) ?: 1;
         }
         if (e->operation == HOOK_STARTED && (s->exists || e->has_managed_save))
                 return saved_note_start(s, &e->fingerprint, e->was_booted) ?: 1;

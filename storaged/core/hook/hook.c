@@ -5,6 +5,8 @@
  */
 #include "core/hook/hook.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/guest/follow.h"
@@ -26,7 +28,10 @@
 
 /* After that, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
-#define ANNOUNCED_USEC (5 * USEC_PER_SEC) /* libvirt prepares an incoming guest right after it has announced it */
+/* From libvirt's announcement of an incoming guest to its start. A source of 0.3.0 can't confirm that it is migrating.
+ */
+#define ANNOUNCED_USEC (600 * USEC_PER_SEC)
+#define UNCONFIRMED_USEC (30 * USEC_PER_SEC)
 
 typedef struct Hook {
         Core *core;
@@ -102,15 +107,29 @@ static const char *get_other_holder(const Hook *h, const VolumeRecords *records)
                        : NULL;
 }
 
+static uint64_t get_usec_since_announcement(const Hook *h)
+{
+        return h->event.time_usec - MIN(h->event.time_usec, json_get_uint(h->core->announced, h->event.uuid, 0));
+}
+
 static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
                           struct storaged_error *err)
 {
-        const NodeCall call = { get_other_holder(h, records),
-                                "POST",
-                                { "migrate" },
-                                .form = { { "op", "prepare" }, { "volume", v->volid }, { "target", h->core->node } } };
+        NodeCall call = { get_other_holder(h, records),
+                          "POST",
+                          { "migrate" },
+                          .form = { { "uuid", h->event.uuid },
+                                    { "op", "prepare" },
+                                    { "volume", v->volid },
+                                    { "target", h->core->node } } };
+        int r = call.node && membership_is_cluster(h->core->members) ? job_node_call(j, &call, NULL, err) : 0;
 
-        return call.node && membership_is_cluster(h->core->members) ? job_node_call(j, &call, NULL, err) : 0;
+        if (r == -EINVAL && get_usec_since_announcement(h) < UNCONFIRMED_USEC) {
+                call.form[0].value = NULL;
+                r = job_node_call(j, &call, NULL, err);
+        }
+        /* One that was prepared by hand is enough. */
+        return r < 0 && volume_is_migrating(records) && str_eq(records->ticket.target, h->core->node) ? 0 : r;
 }
 
 static int decide_ticket(Job *j, const GuestVolume *v, enum migrate_op op, struct storaged_error *err)
@@ -118,7 +137,7 @@ static int decide_ticket(Job *j, const GuestVolume *v, enum migrate_op op, struc
         return job_migrate_volume(j, &(MigrateCall) { .op = op, .volume = v->volid }, err);
 }
 
-/* A guest that only reads the volume may outlast one whose memory was saved. */
+/* A guest that only reads the volume, or whose start was refused, leaves another guest's saved memory valid. */
 static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -136,7 +155,8 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         int r;
 
         if (strlist_has(&h->migration.volumes, v->volid) ||
-            (records ? saved_keeps(&h->saved, h->event.has_managed_save, records, here) : is_kept_for_another(j, h, v)))
+            (records && saved_keeps(&h->saved, h->event.has_managed_save, records, here)) ||
+            (!has_ticket && is_kept_for_another(j, h, v)))
                 return 0;
         /* Older releases of libvirt give no reason. A source whose guest is gone has handed it over. */
         if (place == HELD_LEAVING || place == HELD_ARRIVING)
@@ -253,9 +273,7 @@ static int note_leases(Job *j, Hook *h, struct storaged_error *err)
 
         if (r < 0)
                 return r;
-        saved_note_save(&h->saved, &h->event.fingerprint, 0);
-        if (str_set(&h->saved.managed_name,
-                    h->event.has_managed_save && !h->saved.is_superseded ? h->event.name : NULL) < 0)
+        if (saved_note_save(&h->saved, h->event.name, &h->event.fingerprint, 0) < 0)
                 return error_oom(err);
         return for_all(j, h, add_lease, err) ?: saved_store(h->core, h->event.uuid, &h->saved, err);
 }
@@ -298,14 +316,9 @@ static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
         return json_add_uint(h->core->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0 ? error_oom(err) : 0;
 }
 
-static bool is_announced(const Hook *h)
-{
-        return h->event.time_usec < json_get_uint(h->core->announced, h->event.uuid, 0) + ANNOUNCED_USEC;
-}
-
 static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
 {
-        return is_announced(h) ? try_all(j, h, ask_for_ticket, err) : 0;
+        return get_usec_since_announcement(h) < ANNOUNCED_USEC ? try_all(j, h, ask_for_ticket, err) : 0;
 }
 
 static int on_restore(Job *j, Hook *h, struct storaged_error *err)
@@ -320,7 +333,7 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const Migration *m = &h->migration;
-        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name || is_announced(h) ? 0 : job_rivals_check(j, &h->definition.guest, err));
+        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_rivals_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
 
         if (r < 0)
                 return r;
@@ -332,12 +345,15 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
 
 static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct storaged_error *err)
 {
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
         int r = call_volume(j, VOLUME_ACTIVATE, v, err);
 
-        if (r >= 0 && v->lease == NEED_LEASE_TAKE)
-                return saved_note_change(h->core, v->volid, h->event.uuid, err);
-        /* libvirt knows whether the guest may start without it. */
-        return r == -ENOENT ? warn(h, err->text, err) : r;
+        /* libvirt leaves such a disk out if it is missing. If it is not, its lease follows. */
+        if (r < 0 && r != -EBUSY && v->is_optional && job_read_lease(j, v->volid, &records, &ignored) >= 0 &&
+            volume_get_place(records, h->core->node) != HELD_ELSEWHERE)
+                return warn(h, err->text, err);
+        return r;
 }
 
 /* A refused start leaves nothing active. */
@@ -372,10 +388,14 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 /* Only while QEMU runs is it known which client of the storage it is. */
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* core/guest/follow.c tries again */
-        bool may_take =
-                h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &ignored) > 0;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        /* If that can't be found out, core/guest/follow.c tries again. */
+        bool may_take = h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &why) > 0;
 
+        VEC_EACH (v, &h->volumes)
+                if (h->event.operation == HOOK_STARTED && v->lease == NEED_LEASE_TAKE &&
+                    saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0 && warn(h, why.text, err) < 0)
+                        return -ENOMEM;
         return try_all(j, h, may_take ? activate : activate_if_held, err);
 }
 

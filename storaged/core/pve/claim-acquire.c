@@ -16,7 +16,7 @@
 #include "core/ha/store/survivor.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
-#include "core/volume/held.h"
+#include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
 #include "wire/json-rows.h"
 
@@ -235,7 +235,7 @@ int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error 
                 return c->refusal.code < 0 ? 0 : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (c->options.reclaim && c->is_shared)
                 return acquire(j, c, err);
-        r = c->is_shared && c->refusal.code < 0 ? job_held_ask_if_lapsed(j, c->volid, err) : 0;
+        r = c->is_shared && c->refusal.code < 0 ? job_lapse_ask(j, c->volid, err) : 0;
         if (r != 0)
                 return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         *err = c->refusal;
@@ -273,7 +273,7 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
                 if (r >= 0 && records->ticket.state != TICKET_NONE)
                         r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
                 if (r >= 0 && volume_may_have_lapsed(records, NULL))
-                        r = job_held_ask_if_lapsed(j, c->volid, err);
+                        r = job_lapse_ask(j, c->volid, err);
                 return r < 0 ? r : 0;
         }
         r = job_read_records(j, c->volid, &records, err);

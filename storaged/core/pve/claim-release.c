@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "core/guest/domain.h"
 #include "core/guest/saved.h"
 #include "core/job/record.h"
 #include "core/volume/volume-job.h"
@@ -60,8 +61,13 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
 
 static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
-        char boot[BOOT_ID_SIZE] = "";
+        char boot[BOOT_ID_SIZE] = "", pid[32];
+        AUTO(freep) char *status = NULL;
 
+        /* After QEMU's end, libvirt keeps its status file until the hook has said whether the memory was saved. */
+        (void) snprintf(pid, sizeof(pid), " pid='%u'>", volume_get_activator(v));
+        if (volume_get_activator(v) > 0 && (status = domain_find_status(c->core, pid)))
+                return volume_refuse(v, err);
         (void) boot_id_read(boot);
         if (volume_is_held_by(v, c->core->node) && volume_may_have_lapsed(v, boot))
                 return saved_check_none(c->core, v, true, err);

@@ -208,7 +208,7 @@ static int lend(Loan *l, json_object **ret)
         int r = act(l, "thin-lend", NULL, ret);
 
         l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
-        return r < 0 || l->is_short == was_short || !volume_has_activator(l->records) ? r : save(l, NULL);
+        return r < 0 || l->is_short == was_short || !volume_get_activator(l->records) ? r : save(l, NULL);
 }
 
 /* If it fails, the borrower keeps what it has. */
@@ -317,7 +317,7 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
         if (r >= 0 && volume_is_free(l.records))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
         if (r >= 0 &&
-            volume_has_activator(l.records)) /* else we can't know when the borrower is done, until it says so */
+            volume_get_activator(l.records)) /* else we can't know when the borrower is done, until it says so */
                 r = save(&l, NULL);
         r = r ?: lend(&l, &answer);
         duty_reset_pause(c, &loan_duty);

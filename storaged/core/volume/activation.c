@@ -205,14 +205,16 @@ static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
 static int follow(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)
 {
         VolumeRecords *records = v->records;
+        uint64_t pid = json_get_uint(v->args, "pid", 0);
 
         /* A lease that was taken for a start follows only a known process, whose end is certain to show. */
-        if (json_get(v->args, "pid") ? step != ACCESS_GRANT || lease_is_shared(&records->lease) || !note_process(v)
-                                     : step != ACCESS_TAKE)
+        if (pid > 0 ? step != ACCESS_GRANT || lease_is_shared(&records->lease) : step != ACCESS_TAKE)
                 return 0;
         if (step == ACCESS_TAKE)
                 lease_take(&records->lease, records->ids[records->home].volid, v->core->node,
                            clock_usec(CLOCK_REALTIME));
+        else if (!note_process(v) && volume_find_activator(records, v->core->node) != pid)
+                return 0;
         records->lease.is_followed = true;
         return job_store_records(j, records, RECORDS_LEASE, v->lock, err) ?: job_fenceable_check(j, v->storage, err);
 }
@@ -242,12 +244,13 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
         return r ?: volume_job_void_holds(j, v, err) ?: activation_enter(j, v, step, err);
 }
 
+/* A followed lease with a process has passed to a guest of libvirt, whose hook ends it. */
 static int deactivate(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int r = volume_access_next(v->records, &v->access, err);
 
         if (r >= 0 && json_get(v->args, "follow"))
-                return v->records->lease.is_followed ? activation_leave(j, v, err) : 0;
+                return v->records->lease.is_followed && v->records->lease.pid == 0 ? activation_leave(j, v, err) : 0;
         if (r >= 0 && !json_get(v->args, "only_lease"))
                 r = activation_set_mode(j, v, NULL, err);
         return r < 0 || json_get(v->args, "snapshot") ? r : activation_leave(j, v, err);

@@ -24,10 +24,6 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
                       struct storaged_error *err);
 /* 1 if the node is a holder in the lease with this id, else 0. It reads only that lease. */
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
-/* 1 if its holder needed the volume only while a guest ran there, and has now given it up; else 0. */
-int job_held_ask_if_lapsed(Job *j, const char *volid, struct storaged_error *err);
-/* Gives up a lease that has followed a guest, without asking the storage, which this node may no longer have. */
-int job_held_drop_followed(Job *j, const char *volid, struct storaged_error *err);
 /* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
 int held_add_once(StrList *volumes, const char *volume);
 /* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */

@@ -269,10 +269,11 @@ static void watch_volume(Core *c, const char *volid)
         duty_want(c, &recovery_duty, RECOVERY_PAUSE_USEC); /* tickets expire, and pmxcfs reports no changes */
 }
 
-void recovery_note(Core *c, const Ticket *t, const Lease *l)
+static void on_ticket(Core *c, const VolumeRecords *v)
 {
-        if (c->recovery && t->state != TICKET_NONE &&
-            (str_eq(t->source, c->node) || str_eq(t->target, c->node) || !ticket_is_for(t, l)))
+        const Ticket *t = &v->ticket;
+
+        if (str_eq(t->source, c->node) || str_eq(t->target, c->node) || !ticket_is_for(t, &v->lease))
                 watch_volume(c, t->volume);
 }
 
@@ -418,6 +419,7 @@ int recovery_new(Recovery **ret, Core *c)
         if (!r)
                 return -ENOMEM;
         r->core = c;
+        c->on_ticket = on_ticket;
         (void) watch_tickets(r); /* it only saves time */
         *ret = r;
         return 0;

@@ -39,11 +39,8 @@ enum { MIGRATE_E_UNSETTLED = 1 };
 /* Waits while the volume has a ticket that is decided, but at most that long. Don't hold the volume's lock. */
 int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err);
 
-/* Does what tickets ask of this node: at the start, when they change, and every second while there are some. */
+/* Does what tickets ask of this node: when they change, and every second while it takes part in one. */
 extern const Duty recovery_duty;
-/* The records of a volume were read or written here: from now on the duty follows its ticket, if it concerns this node.
- */
-void recovery_note(Core *c, const Ticket *t, const Lease *l);
 /* What that duty needs in Core.recovery. 0 or -ENOMEM. */
 int recovery_new(Recovery **ret, Core *c);
 /* Until it has this function, which is in a room above, no ticket expires. */

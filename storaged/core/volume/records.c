@@ -11,7 +11,6 @@
 #include "core/storage/twins.h"
 #include "core/volume/alias.h"
 #include "core/volume/lock.h"
-#include "core/volume/migrate.h"
 #include "core/volume/shared-disk.h"
 #include "core/volume/volume.h"
 
@@ -30,6 +29,12 @@ static int locate_lease(const Paths *p, const VolumeRecords *v, const VolumeId *
 static bool was_holder(const VolumeId *id, const char *node)
 {
         return *node && (str_eq(id->holders[0], node) || str_eq(id->holders[1], node));
+}
+
+static void report_ticket(Core *c, const VolumeRecords *v)
+{
+        if (c->recovery && v->ticket.state != TICKET_NONE)
+                c->on_ticket(c, v);
 }
 
 /* --- reading */
@@ -222,7 +227,7 @@ static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, 
         if (r >= 0)
                 r = job_aside(j, load, v, err);
         if (r >= 0)
-                recovery_note(job_get_core(j), &v->ticket, &v->lease);
+                report_ticket(job_get_core(j), v);
         if (r >= 0 && v->mark.ctime != 0)
                 confirm_mark(j, v);
         if (r >= 0 && load == load_all)
@@ -356,6 +361,6 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);
         r = job_aside(j, store, &s, err);
         fence_deinit(&s.fence);
-        recovery_note(job_get_core(j), &v->ticket, &v->lease);
+        report_ticket(job_get_core(j), v);
         return r;
 }

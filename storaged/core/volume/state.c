@@ -81,9 +81,9 @@ Tenure volume_get_tenure(const VolumeRecords *v, const char *node)
                                                       : (Tenure) { 0 };
 }
 
-bool volume_has_activator(const VolumeRecords *v)
+uint32_t volume_get_activator(const VolumeRecords *v)
 {
-        return v->lease.pid > 0;
+        return v->lease.pid;
 }
 
 uint32_t volume_find_activator(const VolumeRecords *v, const char *here)

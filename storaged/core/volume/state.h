@@ -45,6 +45,6 @@ typedef struct Tenure {
 Tenure volume_get_tenure(const VolumeRecords *v, const char *node);
 
 /* Whether the process that has activated it is known. */
-bool volume_has_activator(const VolumeRecords *v);
+uint32_t volume_get_activator(const VolumeRecords *v);
 /* That process, if it still runs on this node; else 0. Not pure. */
 uint32_t volume_find_activator(const VolumeRecords *v, const char *here);

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
@@ -471,9 +472,11 @@ class Cluster(Refusals, ClusterTest):
         lease = pathlib.Path(self.shared, "priv/storaged/leases/pool", self.volid[5:].replace("/", "%2F"))
         wait_until(lease.exists, "a lease follows the guest", 90)
         self.n1.pvesm("set", "pool", "--nodes", "n1")
-        wait_until(lambda: not lease.exists(), "n2 can't keep that without the storage", 90)
-        self.all_refused(self.n1, [("free", self.volid)], "is in use by guest 100 (virtio0) on node n2")
+        self.all_refused(self.n1, [("free", self.volid)], "n2")
+        time.sleep(7)  # n2 looks at its guests every five seconds
+        self.assertTrue(lease.exists())
         guest.kill()
+        wait_until(lambda: not lease.exists(), "it ends with the guest, also without the storage", 90)
         self.assertEqual(damage(self.path), [])
         self.all_refused(self.n1, [("rename", self.volid, "--vmid", "300")], "on node n2: run the command there")
         self.n1.pvesm("activate", self.volid)
@@ -549,10 +552,11 @@ class Cluster(Refusals, ClusterTest):
         wait_until(lambda: self.n1.pvesm("activate", other, check=False).rc == 0, "n1 has learned the boot of n3")
         note = pathlib.Path(self.n3.root, "var/lib/storaged/saved/web.json")
         note.parent.mkdir(exist_ok=True)
-        for saved in {"leases": {self.volid: 1}}, {"leases": {}, "time": 1}:
+        since = self.n1.get(self.n1.at("pool", "/holders"), volume=self.volid)[0]["since"]
+        for saved in {"leases": {self.volid: since}}, {"leases": {}, "time": since + 1}:
             note.write_text(json.dumps(saved))
             self.all_refused(self.n1, [("activate", self.volid)], "is active on node 'n3'")
-        note.write_text(json.dumps({"leases": {self.volid: 1}, "has-run": True}))
+        note.write_text(json.dumps({"leases": {self.volid: since}, "has-run": True}))
         self.n1.pvesm("activate", self.volid)
 
     def test_a_migration_is_not_ended_under_the_running_guest(self):

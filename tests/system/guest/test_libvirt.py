@@ -114,18 +114,17 @@ class Libvirt(ClusterTest):
         clone = pathlib.Path(self.tmp, "clone.xml")
         clone.write_text(pathlib.Path(self.domain).read_text().replace(">web<", ">clone<").replace("9f0e0f5e", "9f0e0f5f"))
         self.assertIn("is active on node 'n1'", self.virsh(self.n2, "create", str(clone), check=False).err)
+        self.assertIn("is active on node 'n1'", self.virsh(self.n2, "start", "web", check=False).err)
 
     def test_a_mistake_in_storage_cfg_admits_no_second_writer(self):
-        self.virsh(self.n1, "define", self.domain)
-        self.virsh(self.n1, "start", "web")
-        wait_until(pathlib.Path(self.shared, "priv/storaged/definitions/n1.json").exists, "n1 has published it")
+        self.virsh(self.n1, "create", self.domain)
         config = pathlib.Path(self.shared, "storage.cfg")
         good = config.read_text()
         for bad in good.replace("shared 1", "shared 1\n\tnodes n1"), good.replace("dir: pool", "dri: pool"), good.replace("shared 1", "shard 1"), "":
             config.write_text(bad)
             self.assertIn("active on node 'n1'", self.virsh(self.n2, "create", self.domain, check=False).err, bad)
 
-    def test_a_reader_leaves_the_lease_of_a_saved_guest(self):
+    def test_a_reader_or_a_refused_guest_leaves_the_lease_of_a_saved_guest(self):
         n1 = self.n1
         reader = pathlib.Path(self.tmp, "reader.xml")
         reader.write_text(pathlib.Path(self.domain).read_text().replace(">web<", ">reader<").replace("9f0e0f5e", "9f0e0f5f")
@@ -135,6 +134,10 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "managedsave", "web")
         self.virsh(n1, "create", str(reader))
         self.virsh(n1, "destroy", "reader")
+        held = self.n2.d.alloc("pool", 101)
+        self.n2.d.pvesm("activate", held)
+        second = f"<disk type='file'><source file='{n1.d.path(held)}'/><target dev='vdb'/></disk><memballoon"
+        self.assertIn("n2", self.virsh(n1, "create", self.variant(n1, "rescue", n1.d.path(self.volid), ("<memballoon", second)), check=False).err)
         self.virsh(n1, "start", "web")
 
     def variant(self, node, name, disk, *changes):
@@ -294,7 +297,7 @@ class Libvirt(ClusterTest):
         n2.d.pvesm("activate", self.volid)
         n2.d.pvesm("deactivate", self.volid)
         for _ in range(2):  # a refusal keeps both the memory and the reason
-            self.assertIn("another node may have changed it", self.virsh(n1, "start", "web", check=False).err)
+            self.assertIn("so it may have changed", self.virsh(n1, "start", "web", check=False).err)
         self.virsh(n1, "start", "web", "--force-boot")
 
         # A file can be restored on another node, but then no longer on the first.
@@ -306,7 +309,7 @@ class Libvirt(ClusterTest):
         self.assertIn("guest web", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
         self.assertEqual(self.held(), [("n2", 1)])
         self.virsh(n2, "destroy", "web")
-        self.assertIn("another node may have changed it", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
+        self.assertIn("so it may have changed", self.virsh(n1, "restore", f"{self.tmp}/memory", check=False).err)
         self.assertEqual(self.held(), [])
 
     def test_a_save_to_a_file_does_not_revive_an_outdated_managed_save(self):

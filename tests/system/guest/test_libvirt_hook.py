@@ -102,7 +102,7 @@ class Hook(DaemonTest):
             self.nodes["n1"].pvesm(verb, ONE)
             r = self.restore()
             self.assertEqual(r.rc, 1)
-            self.assertIn("another node may have changed it", r.err)
+            self.assertIn("so it may have changed", r.err)
 
     def test_a_managed_save_without_a_note_keeps_its_disks(self):
         self.hook("n1", "prepare", "begin", "-")

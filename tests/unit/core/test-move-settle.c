@@ -76,10 +76,10 @@ int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged
         return r;
 }
 
-int __wrap_job_guest_which(Job *j, const Guest *use, const char *from, const char *to,
-                           enum guest_names *ret, struct storaged_error *err);
-int __wrap_job_guest_which(Job *j, const Guest *use, const char *from, const char *to,
-                           enum guest_names *ret, struct storaged_error *err)
+int __wrap_job_guest_which(Job *j, const Guest *use, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err);
+int __wrap_job_guest_which(Job *j, const Guest *use, const char *from, const char *to, enum guest_names *ret,
+                           struct storaged_error *err)
 {
         (void) j, (void) use, (void) from, (void) to;
         *ret = world.config;
@@ -128,8 +128,10 @@ int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
 }
 
 /* The node has crashed, with its guests. */
-int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
-int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
+int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args,
+                           json_object **ret, struct storaged_error *err);
+int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args,
+                           json_object **ret, struct storaged_error *err)
 {
         (void) j, (void) hold, (void) guest, (void) op, (void) ret;
         json_object_put(args);

@@ -89,6 +89,8 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
             json_add_bool01(disk, "unmaps", is_live && can_unmap(connection, driver)) < 0 ||
             json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
             (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
+            (str_eq(xml_get(xml_child(node, "source"), "startupPolicy"), "optional") &&
+             json_add_bool01(disk, "optional", true) < 0) ||
             (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
             (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
             json_add_bool01(disk, "readonly", is_only_read(node)) < 0 ||

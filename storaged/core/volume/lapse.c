@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/volume/lapse.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/lock.h"
+#include "core/volume/state.h"
+#include "wire/volname.h"
+
+#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
+
+int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        NodeCall call = { .method = "POST",
+                          .path = { "storage", storage, "release" },
+                          .form = { { "volume", volid }, { "if-lapsed", "1" } } };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Core *c = job_get_core(j);
+        const char *volname;
+        int r = volid_split(volid, storage, &volname, err) ?: job_read_lease(j, volid, &v, err);
+
+        if (r < 0)
+                return r;
+        call.node = volume_get_holder(v);
+        if (volume_get_place(v, c->node) != HELD_ELSEWHERE ||
+            !volume_may_have_lapsed(v, json_get_string(json_get(c->node_records, call.node), "boot")))
+                return 0;
+        if (job_node_call(j, &call, NULL, &why) >= 0)
+                return 1;
+        log_info("%s", why.text);
+        return job_check_stop(j, err);
+}
+
+int job_lapse_drop(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_USEC, &lock, err)
+                        ?: job_read_lease(j, volid, &v, err);
+
+        if (r < 0 || !v->lease.is_followed || v->lease.pid > 0 || ticket_is_for(&v->ticket, &v->lease) ||
+            !lease_leave(&v->lease, job_get_core(j)->node))
+                return r;
+        return job_store_records(j, v, RECORDS_LEASE, lock, err);
+}
