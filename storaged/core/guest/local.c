@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/guest/agent.h"
 #include "core/guest/configs.h"
 #include "core/guest/definitions.h"
@@ -16,6 +17,7 @@
 #include "core/guest/libvirtd.h"
 #include "core/guest/places.h"
 #include "core/storage/storage.h"
+#include "core/storage/twins.h"
 #include "wire/config/guestconf.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -702,6 +704,26 @@ static bool is_needed_by_any(const Inventory *v, const char *volid)
         return false;
 }
 
+/* An SMB client may invent inode numbers, so a file that is open through another mount of the share is known by its id.
+ */
+static int add_twin_ids(Core *c, const char *volid, Inventory *v)
+{
+        AUTO(strlist_deinit) StrList twins = STRLIST_INIT;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+        int r = s && storage_get_server(s) ? twins_list(c, storage, &twins) : 0;
+
+        VEC_EACH (twin, &twins)
+                INVENTORY_EACH (g, v)
+                        GUEST_EACH_NEED (n, g)
+                                if (r >= 0 && n->is_attached && volid_is_on(n->volid, *twin) && !need_is_on(n, volid) &&
+                                    str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
+                                        r = strlist_adds(&n->aliases, volid);
+        return r;
+}
+
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid || q->name };
@@ -715,6 +737,8 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
                 l = (Local) { .query = q };
                 r = collect(j, &l, err);
         }
+        if (r >= 0 && q->volid)
+                r = add_twin_ids(job_get_core(j), q->volid, &l.found);
         ret->lacks_layers |= l.found.lacks_layers;
         INVENTORY_EACH (g, &l.found) {
                 if (r >= 0 && !g->node)
