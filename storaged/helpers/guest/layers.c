@@ -245,8 +245,7 @@ static uint64_t get_mtime_ns(const char *path)
 int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep)
-        char *real = realpath(image, NULL),
-             *dir = real ? strndup(real, (size_t) (strrchr(real, '/') - real)) : NULL;
+        char *real = realpath(image, NULL), *dir = real ? strndup(real, (size_t) (strrchr(real, '/') - real)) : NULL;
         AUTO_JSON *rows = json_object_new_array();
         int r = !rows ? -ENOMEM
                 : dir ? add_tree(dir, SUBDIRECTORIES_MAX, rows)
