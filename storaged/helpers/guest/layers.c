@@ -258,7 +258,8 @@ int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, st
                 AUTO(freep) char *base = realpath(json_get_string(row, "path"), NULL);
                 uint64_t written_ns = str_eq(base, real) ? get_mtime_ns(json_get_string(row, "key")) : 0;
 
-                if (written_ns / 1000000000 > after_s && written_ns >= get_mtime_ns(real))
+                /* The cluster file system keeps whole seconds, so within that second the order is unknown. */
+                if (written_ns / 1000000000 >= after_s && written_ns >= get_mtime_ns(real))
                         return json_add_string(*ret, "overlay", json_get_string(row, "key"));
         }
         return 0;

@@ -15,5 +15,5 @@ int layers_find(json_object *places, json_object *disks, json_object **ret);
  */
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);
 
-/* {"overlay"?}: an image beside this one that is built on it, and was written after it and after that second. */
+/* {"overlay"?}: an image beside this one that is built on it, and was written after it, in that second or later. */
 int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err);

@@ -72,9 +72,11 @@ class Libvirt(LibvirtCase):
         published = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").stat().st_mtime
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         overlay = Path(self.disk).with_suffix(".nightly")
-        self.wait(lambda: overlay.stat().st_mtime > published + 2, "the guest writes to its overlay")
         self.n1.d.kill = lambda: None
         self.n1.lose_power()
+        # The closest call: the overlay was last written in the second in which the definition was published.
+        os.utime(self.disk, (published - 1, published - 1))
+        os.utime(overlay, (published, published))
         self.wait(lambda: overlay.name in self.ha("status").out, "HA names the overlay")
         self.assertEqual(self.running("web"), [])
         heir, = (n for n in (self.n2, self.n3) if n.has("web"))
