@@ -26,6 +26,7 @@
 #include "wire/json-build.h"
 
 #define CONFIRMATION_LIFE_USEC (30 * USEC_PER_SEC)
+#define CONFIRMATION_WAIT_USEC (120 * USEC_PER_SEC)
 
 typedef struct Confirmation {
         char storage[STORAGE_ID_MAX];
@@ -133,9 +134,17 @@ static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *pa
 {
         static size_t n_confirmed;
         struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        char name[STORAGE_ID_MAX + 16];
         Confirmation *k;
         int r;
 
+        /* The takeovers of a failover begin together, and would all ask before the first has its answer. */
+        (void) snprintf(name, sizeof(name), "fenced-%s", v->storage);
+        cluster_lock_fit_name(name);
+        r = job_lock(j, name, true, CONFIRMATION_WAIT_USEC, &lock, err);
+        if (r < 0)
+                return r;
         for (k = confirmations; k < confirmations + ELEMENTSOF(confirmations); k++)
                 if (str_eq(k->storage, v->storage) && str_eq(k->node, node) && clock_usec(CLOCK_BOOTTIME) < k->end_usec)
                         return 0;
