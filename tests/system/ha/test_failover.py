@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Failovers of real QEMU guests, with the manager, the agents and the guards. The rig fails a test if two copies ever run."""
+import fcntl
 import json
 import os
 import signal
@@ -292,6 +293,25 @@ class Requests(Case):
         self.ha("set", "unit:web", "--state", "started")
         self.wait_runs("web", self.n1, self.n2)
         self.assertNotIn(("HA_RESOURCE_ERROR", "unit:web"), self.problems(self.n3))
+
+    def test_starts_take_turns_where_the_volumes_are_and_a_timeout_uses_no_try(self):
+        names, gate = [f"u{i}" for i in range(10)], Path(self.tmp, "gate")
+        volumes = [self.n2.d.alloc("shared", 100 + i, size="1M") for i in range(11)]
+        for name, volume in zip(names, volumes):
+            self.n2.d.pvesm("activate", volume)
+            (self.n2.units / name).write_text(f'#!/bin/sh\nflock {gate} true\nsleep 999 &\necho $! > "$0.pid"\n')
+            (self.n2.units / name).chmod(0o755)
+        volumes[0] += "," + volumes.pop()  # its lease is the first to be written
+        self.n2.d.stop()
+        self.n2.start(env={"STORAGED_FAULTS": "lease.before-write=error:110@1"})
+        with gate.open("w") as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            self.write_ha("resources.cfg", "".join(f"unit: {name}\n\tvolumes {volume}\n\tmax_restart 0\n\tmax_relocate 0\n\n"
+                                                   for name, volume in zip(names, volumes)))
+            self.wait(lambda: sum(map(self.n2.starts_of, names)) >= 8 and all(self.record(name)["state"] == "started" for name in names), "all are due")
+            self.assertEqual(len(self.n2.d.get("/nodes/n2/tasks", typefilter="hastart", source="active")), 8)
+        self.wait(lambda: all(map(self.n2.runs, names)), "all run")
+        self.assertRegex(self.n2.d.log, "unit:u0: .*(timed out|not answer)")
 
     def test_a_guest_leaves_a_node_in_maintenance_and_returns(self):
         self.add_guests(web=self.n2)

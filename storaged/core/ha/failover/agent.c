@@ -28,6 +28,8 @@
 #define MIGRATION_POLL_USEC (500 * USEC_PER_MSEC)
 #define RESUME_PATIENCE_USEC (15 * USEC_PER_SEC)
 #define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
+#define STARTS_AT_ONCE 8
+#define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
 #define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* or an eighth */
 #define MEMORY_STEP (UINT64_C(64) << 20)    /* so that the report does not change all the time */
@@ -211,7 +213,7 @@ static HaLocal describe(Resident *r)
 }
 
 /* `s` is NULL if the records can't be used. Returns the time until it needs another round; 0: none. */
-static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s)
+static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned *n_starts)
 {
         enum ha_step step = HA_STEP_WAIT;
         HaLocal local;
@@ -227,6 +229,8 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s)
                 resident_begin(r, HA_STEP_WAIT);
         } else if (s && !a->is_stopping) {
                 step = ha_agent_next(&r->record, &s->nodes[s->self], s->self, &local);
+                if (step == HA_STEP_START && ++*n_starts > STARTS_AT_ONCE)
+                        return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
                         resident_begin(r, step);
                 else if (resident_needs_sync(r))
@@ -238,10 +242,13 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s)
 static void drive_all(Core *c, HaAgent *a, const HaStore *s)
 {
         uint64_t next = PERIOD_USEC;
+        unsigned n_starts = 0;
         Resident *r;
 
+        LIST_FOREACH (r, &a->residents, entry)
+                n_starts += r->is_busy && r->step == HA_STEP_START && now_usec() < r->begun_usec + START_TURN_USEC;
         LIST_FOREACH (r, &a->residents, entry) {
-                uint64_t usec = drive(a, r, s);
+                uint64_t usec = drive(a, r, s, &n_starts);
 
                 next = usec > 0 ? MIN(next, usec) : next;
         }

@@ -15,6 +15,9 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err);
 /* The same for a request, such as that of a unit's ExecStartPre. Copies the name. */
 void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata);
 
+/* libvirt's hook has failed for the domain. libvirt passes on only the text of that error. */
+void ha_agent_note_refusal(const Core *c, const char *name, int code);
+
 enum ha_shutdown_phase {
         HA_PHASE_POWEROFF, /* these two apply the shutdown policy, and reply when no HA guest runs here */
         HA_PHASE_REBOOT,

@@ -32,7 +32,12 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
             !ha_cluster_is_unchanged(&read->cluster, &current))
                 return r;
         (void) fault_point("ha.manager.locked");
-        return job_ha_view_write(j, &now, d, err) ?: job_ha_store_settle_orphans(j, &now.store, err) ?: 1;
+        r = job_ha_view_write_nodes(j, &now, d, err);
+        /* A fence depends only on its node's record, and need not wait for those of many guests. */
+        VEC_EACH (a, &d->actions)
+                if (r >= 0 && a->kind == HA_ACTION_FENCE)
+                        ha_action_begin(job_get_core(j), read, a);
+        return r ?: job_ha_view_write_resources(j, &now, d, err) ?: job_ha_store_settle_orphans(j, &now.store, err) ?: 1;
 }
 
 static int manage(Job *j, void *data, struct storaged_error *err)

@@ -32,6 +32,8 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         r->n_at_gate++;
         n = job_ha_gate(j, name, entry, err);
         r->n_at_gate--;
+        if (n < 0) /* the agent has just passed the gate itself */
+                r->refusal = -EAGAIN;
         r->is_stale = r->is_admitted = true;
         if (!r->is_busy) /* else the end of its job wakes the agent */
                 duty_want(c, &ha_agent_duty, 0);
@@ -54,6 +56,14 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
         /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
         return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
                                                                                              : r;
+}
+
+void ha_agent_note_refusal(const Core *c, const char *name, int code)
+{
+        Resident *r = find(c, name);
+
+        if (r && r->refusal == 0)
+                r->refusal = code;
 }
 
 static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)

@@ -222,6 +222,7 @@ static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct 
                 n = track(r, seen->pid, err);
         if (n < 0)
                 return n;
+        r->guest.memory = seen->memory;
         r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
         if (resident_is_domain(r))
                 r->is_defined = ha_domain_look(r->core, r->guest.name).inode != 0;
@@ -314,6 +315,12 @@ static bool is_image_locked(const struct storaged_error *why)
                strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
 }
 
+/* A busy lock, a slow storage or a gap in the quorum says nothing about the guest. */
+static bool is_temporary(int code)
+{
+        return code == -ETIMEDOUT || code == -EAGAIN || code == -EROFS || code == -ESTALE;
+}
+
 static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_FREE;
@@ -328,15 +335,16 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         const HaRunner *runner = r->guest.runner;
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
-                return HA_OUTCOME_FAILED;
+                return is_temporary(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
             job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
         /* It starts without these, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
-        if (runner->start(j, &r->guest, &active, why) < 0)
-                return is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
+        r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
+        if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
+                return is_temporary(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* unless it has a process */
 }
@@ -582,6 +590,7 @@ void resident_begin(Resident *r, enum ha_step step)
 {
         r->is_busy = true;
         r->step = step;
+        r->begun_usec = now_usec();
         job_begin(r->core,
                   &(JobSpec) { steps[step].name, r->guest.id, .has_task = steps[step].has_task, .is_sync = true,
                                .run = run, .data = r },

@@ -38,6 +38,8 @@ typedef struct Resident {
 
         bool is_busy;
         enum ha_step step;    /* of its job; HA_STEP_WAIT: it only looks */
+        uint64_t begun_usec;  /* likewise */
+        int refusal;          /* with which storaged itself has refused the start under way; or 0 */
         uint64_t retry_usec;  /* its job has failed, and no other begins before this */
         uint64_t orphan_usec; /* since when an unfinished migration has had no process here */
         uint64_t moved_usec;  /* when a migration took it away, until libvirt here has removed it */

@@ -119,9 +119,8 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
         return r < 0 ? r : job_check_no_newer_overlay(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, err);
 }
 
-static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
+static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        (void) active; /* libvirt's hook activates them all */
         return job_domain_do(j, g->name, DOMAIN_START, err);
 }
 

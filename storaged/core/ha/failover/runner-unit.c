@@ -31,6 +31,13 @@ static const char *get(const StrList *lines, const char *key)
         return "";
 }
 
+static uint64_t get_memory(const StrList *lines)
+{
+        uint64_t bytes;
+
+        return parse_u64(get(lines, "MemoryMax="), &bytes) < 0 ? 0 : bytes; /* "infinity" */
+}
+
 /* A unit may run without a main process, as one of Type=forking with several. *ret stays 0 if it has none at all. */
 static int find_any_process(const HaGuest *g, const char *cgroup, pid_t *ret, struct storaged_error *err)
 {
@@ -59,6 +66,7 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
                 return error_set(err, -EBADMSG, "can't tell whether unit %s runs: it has no ActiveState or MainPID",
                                  g->name);
         ret->pid = (pid_t) pid;
+        ret->memory = get_memory(&lines);
         ret->is_starting = pid == 0 && (str_eq(state, "activating") || str_eq(state, "deactivating"));
         if ((size_t) snprintf(ret->cgroup, sizeof(ret->cgroup), "%s", get(&lines, "ControlGroup=")) >=
             sizeof(ret->cgroup))
@@ -66,10 +74,10 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         return pid == 0 && !ret->is_starting && ret->cgroup[0] ? find_any_process(g, ret->cgroup, &ret->pid, err) : 0;
 }
 
-static int make_profile(const HaGuest *g, const StrList *lines, HaProfile *ret, struct storaged_error *err)
+static int make_profile(const HaGuest *g, uint64_t memory, HaProfile *ret, struct storaged_error *err)
 {
         ret->is_known = true;
-        (void) parse_u64(get(lines, "MemoryMax="), &ret->memory); /* "infinity": not known */
+        ret->memory = memory;
         for (size_t i = 0; i < g->volumes.n; i++) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
@@ -109,7 +117,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = show(j, g, &lines, err) ?: make_profile(g, &lines, ret, err);
+        int r = show(j, g, &lines, err) ?: make_profile(g, get_memory(&lines), ret, err);
 
         (void) is_dry_run;
         if (r < 0)
@@ -139,17 +147,19 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
 static int sync_profile(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
 
         (void) is_guarded;
-        return show(j, g, &lines, err) ?: make_profile(g, &lines, &profile, err)
-                                       ?: job_ha_profile_write(j, g->id, &profile, err);
+        return make_profile(g, g->memory, &profile, err) ?: job_ha_profile_write(j, g->id, &profile, err);
 }
 
-static int start(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
+static int activate(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
 {
-        return job_ha_disks_activate(j, &g->volumes, active, err)
-                       ?: job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
+        return job_ha_disks_activate(j, &g->volumes, active, err);
+}
+
+static int start(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
 }
 
 static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
@@ -174,6 +184,7 @@ const HaRunner ha_unit_runner = {
         .adopt = adopt,
         .list_volumes = list_volumes,
         .sync = sync_profile,
+        .activate = activate,
         .start = start,
         .shut_down = shut_down,
         .kill = destroy,

@@ -14,11 +14,13 @@ typedef struct HaGuest {
         const HaRunner *runner;
         char *id, *name;
         StrList volumes; /* of a unit */
+        uint64_t memory; /* of a unit, when it was last looked for */
 } HaGuest;
 
 typedef struct HaSighting {
         pid_t pid;         /* of its main process; 0: it has none */
         char cgroup[256];  /* of a unit, or "" */
+        uint64_t memory;   /* of a unit; 0: not known */
         bool is_starting;  /* it has no process yet, or is still being cleaned up after */
         bool is_destroyed; /* by virsh destroy */
 } HaSighting;
@@ -34,8 +36,9 @@ struct HaRunner {
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
         /* Before its volumes are taken from another node: fails if it would lose writes. May be NULL. */
         int (*check_recovery)(Job *j, const HaGuest *g, struct storaged_error *err);
-        /* `active`: the volumes that a takeover has just activated. */
-        int (*start)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
+        /* `active`: the volumes that a takeover has just activated. NULL if libvirt's hook activates them. */
+        int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
+        int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
         /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */
         int (*shut_down)(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err);
         int (*kill)(Job *j, const HaGuest *g, struct storaged_error *err);

@@ -303,7 +303,7 @@ int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err)
         return job_ha_store_lock(j, &ret->store, err) ?: complete(j, ret, err);
 }
 
-int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
+int job_ha_view_write_nodes(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
 {
         const HaStore *s = &v->store;
         int r = 0;
@@ -314,6 +314,14 @@ int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct stora
                 r = job_ha_store_write_node(j, s, i, &d->nodes[i], err);
                 (void) fault_point("ha.manager.node-written");
         }
+        return r;
+}
+
+int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
+{
+        const HaStore *s = &v->store;
+        int r = 0;
+
         for (int i = 0; r >= 0 && i < s->policy.n_resources; i++) {
                 if (d->records[i].number == s->records[i].number)
                         continue;
@@ -321,6 +329,11 @@ int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct stora
                 (void) fault_point("ha.manager.resource-written");
         }
         return r;
+}
+
+int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
+{
+        return job_ha_view_write_nodes(j, v, d, err) ?: job_ha_view_write_resources(j, v, d, err);
 }
 
 int ha_view_explain(const HaView *v, HaDecision *ret)

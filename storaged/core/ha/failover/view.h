@@ -36,6 +36,9 @@ int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err);
 int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err);
 /* Writes the records whose number the decision has raised, those of the nodes first. Needs the lock. */
 int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
+/* Its two halves. */
+int job_ha_view_write_nodes(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
+int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err);
 
 /*
  * For a status: what the manager would decide now. Show the states of view.store, and the reasons of ret->statuses;
