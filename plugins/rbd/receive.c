@@ -4,6 +4,9 @@
  * the image's id and the snapshot to roll back to. It is removed when everything is written. So an image with a note
  * may be partly changed. Before anyone uses it, it must be rolled back: newer snapshots are removed, and the image is
  * reset to the noted snapshot. This is only done if nobody has the image open, because a running import has.
+ *
+ * A rollback has a note, too, with "@" before the snapshot's name. Nodes of 0.3.0 find no such snapshot, and refuse the
+ * image. Only the administrator repeats a rollback: Ceph's tools may have finished it, and a guest may have run since.
  */
 #include <endian.h>
 #include <errno.h>
@@ -14,6 +17,7 @@
 #define NOTES "rbd_storaged_imports" /* an object that maps the image's id to the snapshot */
 #define NOTES_MAX 1000u
 #define ID_MAX 128
+#define ROLLBACK_PREFIX "@"
 
 /* --- notes */
 
@@ -121,6 +125,55 @@ static int on_progress(uint64_t done, uint64_t total, void *userdata)
         return 0;
 }
 
+/*
+ * librbd rolls the object map back first, and skips the objects that the map lacks. So a second attempt would leave
+ * those that the first one has not removed yet.
+ */
+static int rebuild_map(RbdStore *s, rbd_image_t image, const char *name, STORAGED_ERR)
+{
+        uint64_t features = 0;
+        int r = rbd_get_features(image, &features);
+
+        if (r >= 0 && (features & RBD_FEATURE_OBJECT_MAP))
+                r = rbd_rebuild_object_map(image, on_progress, s);
+        return r < 0 ? image_fail(s, r, "rebuild the object map of", name, err) : 0;
+}
+
+static int on_rollback_progress(uint64_t done, uint64_t total, void *userdata)
+{
+        RbdStore *s = userdata;
+
+        ceph_watch_again(&s->cluster.watch);
+        (void) s->cluster.host->progress(s->cluster.host->handle, done, total);
+        if (done == total / 2)
+                (void) store_fault(s, "rbd.rollback.half", NULL);
+        return 0;
+}
+
+int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char *snap, STORAGED_ERR)
+{
+        Note note = { 0 };
+        bool is_repeated;
+        int r = rbd_get_id(image, note.id, sizeof(note.id));
+
+        if (r >= 0)
+                r = note_find(s, note.id, &(Note) { 0 });
+        is_repeated = r > 0;
+        if (is_repeated && (r = rebuild_map(s, image, name, err)) < 0)
+                return r;
+        (void) snprintf(note.base, sizeof(note.base), ROLLBACK_PREFIX "%s", snap);
+        if (r >= 0)
+                r = note_set(s, note.id, note.base);
+        if (r < 0)
+                return image_fail(s, r, "roll back", name, err);
+        r = rbd_snap_rollback_with_progress(image, snap, on_rollback_progress, s);
+        if (r == -EROFS && !is_repeated) /* librbd has not begun: the image is locked, or a mirror's copy */
+                (void) note_remove(s, note.id);
+        if (r >= 0)
+                r = note_remove(s, note.id);
+        return r < 0 ? image_fail(s, r, "finish the rollback of", name, err) : 0;
+}
+
 /* Rolls the image, which is open for writing, back to `base`. */
 static int take_back(RbdStore *s, rbd_image_t image, const char *name, const char *base, STORAGED_ERR)
 {
@@ -161,9 +214,17 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
                 r = rbd_get_name(look, name, &n);
         if (r < 0)
                 return image_fail(s, r, "open", note->id, err);
+        if (str_skip(note->base, ROLLBACK_PREFIX))
+                return error_set(err, -EUCLEAN,
+                                 "storage '%s': the rollback of '%s' has not finished, so its data is a mix of two "
+                                 "states; run `pvesm snapshot rollback %s:%s %s`",
+                                 s->cluster.storage, name, s->cluster.storage, name,
+                                 note->base + strlen(ROLLBACK_PREFIX));
         r = image_check_unused(s, look, name, "undo an interrupted import into", err);
         if (r >= 0)
                 r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);
+        if (r >= 0)
+                r = rebuild_map(s, image, name, err);
         if (r >= 0)
                 r = take_back(s, image, name, note->base, err);
         if (r >= 0 && (r = note_remove(s, note->id)) < 0)
@@ -189,7 +250,7 @@ int image_open_whole(RbdStore *s, const char *name, const char *snap, enum image
                 r = note_find(s, id, &note);
         if (r < 0)
                 return image_fail(s, r, "check for interrupted imports into", name, err);
-        if (r > 0) {
+        if (r > 0 && !(snap && str_skip(note.base, ROLLBACK_PREFIX))) {
                 image_closep(&image);
                 image = NULL;
                 r = settle(s, &note, err);
@@ -224,6 +285,30 @@ int receive_clean(RbdStore *s, STORAGED_ERR)
         if (iter)
                 rados_omap_get_end(iter);
         return 0;
+}
+
+int receive_report(RbdStore *s, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        rados_omap_iter_t iter = NULL;
+        Note note = { 0 };
+        int r = notes_read(s, NULL, &iter);
+
+        if (r <= 0)
+                return r < 0 ? ceph_fail(&s->cluster, r, err, "check for unfinished rollbacks in pool '%s'", s->pool)
+                             : 0;
+        for (r = 0; r == 0 && note_next(iter, &note);) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const struct storaged_finding f = { .size = sizeof(f),
+                                                    .code = "ROLLBACK_UNFINISHED",
+                                                    .severity = "warning",
+                                                    .summary = why.text,
+                                                    .action = "unless its task is still running, repeat the rollback" };
+
+                if (str_skip(note.base, ROLLBACK_PREFIX) && settle(s, &note, &why) == -EUCLEAN)
+                        r = fn(userdata, &f);
+        }
+        rados_omap_get_end(iter);
+        return r;
 }
 
 /* --- has the image changed since the snapshot? */

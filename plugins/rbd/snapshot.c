@@ -43,21 +43,6 @@ int rbdstore_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
         return r < 0 ? image_fail(s, r, "create a snapshot of", vol->name, err) : 0;
 }
 
-typedef struct Progress {
-        RbdStore *store;
-        int result;
-} Progress;
-
-static int on_progress(uint64_t done, uint64_t total, void *userdata)
-{
-        Progress *p = userdata;
-        const struct storaged_host *host = p->store->cluster.host;
-
-        ceph_watch_again(&p->store->cluster.watch);
-        (void) host->progress(host->handle, done, total); /* can't be cancelled: half a rollback is useless */
-        return 0;
-}
-
 static int no_snapshot(RbdStore *s, const struct storaged_volname *vol, const char *snap, STORAGED_ERR)
 {
         return error_set_param(err, -ENOENT, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
@@ -68,7 +53,6 @@ int rbdstore_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED
 {
         RbdStore *s = self;
         AUTO(image_closep) rbd_image_t look = NULL;
-        AUTO(snap_list_deinit) SnapList snaps = { 0 };
         int r;
 
         STORE_WATCH(s, "roll '%s' back to '%s'", vol->name, snap);
@@ -76,11 +60,7 @@ int rbdstore_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED
         if (r >= 0)
                 r = store_open(s, err);
         if (r >= 0)
-                r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &look, err);
-        if (r >= 0)
-                r = image_snapshots(s, look, vol->name, &snaps, err);
-        if (r >= 0 && !snap_list_has(&snaps, snap))
-                r = no_snapshot(s, vol, snap, err);
+                r = image_open_whole(s, vol->name, snap, IMAGE_READ, &look, err);
         return r < 0 ? r : image_check_unused(s, look, vol->name, "roll back", err);
 }
 
@@ -88,18 +68,15 @@ int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         RbdStore *s = self;
         AUTO(image_closep) rbd_image_t image = NULL;
-        Progress progress = { .store = s };
         int r = rbdstore_check_rollback(s, vol, snap, err);
 
-        STORE_WATCH(s, "roll '%s' back to '%s'", vol->name, snap);
+        CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "finish the rollback of '%s' to '%s'", vol->name, snap);
+        ceph_cluster_set_streaming(&s->cluster);
         if (r >= 0)
                 r = store_fault(s, "rbd.rollback.before", err);
         if (r >= 0)
                 r = image_open(s, vol->name, NULL, IMAGE_WRITE, &image, err);
-        if (r < 0)
-                return r;
-        r = rbd_snap_rollback_with_progress(image, snap, on_progress, &progress);
-        return r < 0 ? image_fail(s, r, "roll back", vol->name, err) : 0;
+        return r < 0 ? r : image_roll_back(s, image, vol->name, snap, err);
 }
 
 int rbdstore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)

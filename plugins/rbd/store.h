@@ -28,7 +28,7 @@ enum image_mode { IMAGE_READ, IMAGE_WRITE };
 
 /* Opens an image; close it with image_closep. If it is opened for reading, it has no watcher and blocks nobody. */
 int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode mode, rbd_image_t *ret, STORAGED_ERR);
-/* The same, but first undoes an interrupted import into the image. */
+/* The same, but first undoes an interrupted import. -EUCLEAN: a rollback is unfinished, and `snap` is NULL. */
 int image_open_whole(RbdStore *s, const char *name, const char *snap, enum image_mode mode, rbd_image_t *ret,
                      STORAGED_ERR);
 static inline __attribute__((unused)) void image_closep(rbd_image_t *image)
@@ -59,6 +59,8 @@ typedef struct SnapList {
 int image_snapshots(RbdStore *s, rbd_image_t image, const char *name, SnapList *ret, STORAGED_ERR);
 void snap_list_deinit(SnapList *l);
 bool snap_list_has(const SnapList *l, const char *name);
+/* If this is interrupted, image_open_whole() refuses the image until a rollback has finished. */
+int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char *snap, STORAGED_ERR);
 /* Unprotects and removes a snapshot, if it exists. */
 int image_remove_snapshot(RbdStore *s, rbd_image_t image, const char *name, const char *snap, STORAGED_ERR);
 
@@ -113,6 +115,7 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
                                STORAGED_ERR);
 int import_clean(RbdStore *s, STORAGED_ERR);  /* removes leftovers of interrupted imports of this node */
 int receive_clean(RbdStore *s, STORAGED_ERR); /* undoes interrupted imports of differences (receive.c) of any node */
+int receive_report(RbdStore *s, storaged_finding_fn fn, void *userdata, STORAGED_ERR); /* unfinished rollbacks */
 
 /* scan.c */
 int rbdstore_scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,

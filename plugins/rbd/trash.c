@@ -310,6 +310,8 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         r = store_open(s, err);
         if (r >= 0)
                 r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        if (r == 0)
+                r = receive_report(s, fn, userdata, err);
         return r != 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
 }
 

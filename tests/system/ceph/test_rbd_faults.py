@@ -246,6 +246,22 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         self.assertIn(v[3], d.volids("kube"), "not yet freed is whole")
         d.done(d.delete(at("kube", "/content/" + v[3])))
 
+    def test_half_a_rollback_is_refused_until_it_is_repeated(self):
+        self.add_rbd()
+        v = self.d.alloc("kube", vmid=100, size="256M")
+        self.d.pvesm("snapshot", "add", v, "empty")
+        self.inside("qemu-io", "-f", "raw", *(f"-cwrite -P 7 {4 * n}M 512" for n in range(64)), self.d.path(v))
+        self.d.pvesm("snapshot", "add", v, "later")
+        d = self.killed_at("rbd.rollback.half", lambda d: d.request("POST", d.at("kube", "/rollback"), dict(volume=v, snapname="empty")))
+        for words in ("activate", v), ("snapshot", "add", v, "mixed"), ("health", "kube"):
+            said = d.pvesm(*words, check=False)
+            self.assertIn(f"pvesm snapshot rollback {v} empty", said.out + said.err)
+        wait_until(lambda: d.pvesm("snapshot", "rollback", v, "empty", check=False).rc == 0, "the killed client is gone", 60, 1)
+        d.pvesm("activate", v)
+        self.assertEqual(self.names(d, v), ["empty", "later"])
+        # A write uncovers what the object map has hidden.
+        self.inside("qemu-io", "-f", "raw", *(f"-c{c}" for n in range(64) for c in (f"write {4 * n + 1}M 512", f"read -P 0 {4 * n}M 512")), d.path(v))
+
     def test_killed_while_a_template_is_made(self):
         self.add_rbd()
         v = self.d.alloc("kube", vmid=100, size="4096")
