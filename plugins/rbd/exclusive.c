@@ -32,6 +32,13 @@ static int look(RbdStore *s, rbd_image_t image, const char *name, Watchers *w, c
         return r < 0 ? image_fail(s, r, "list the watchers of", name, err) : 0;
 }
 
+static int find_writers(RbdStore *s, rbd_image_t image, const char *name, Watchers *w, STORAGED_ERR)
+{
+        int r = watchers_read_writers(s->io, image, w);
+
+        return r < 0 ? image_fail(s, r, "list the writers of", name, err) : 0;
+}
+
 static bool is_at(const rbd_image_watcher_t *w, const char *ip)
 {
         char its[CEPH_ADDRESS_MAX];
@@ -57,17 +64,22 @@ static int pause_ms(RbdStore *s, unsigned ms)
         return s->cluster.host->progress(s->cluster.host->handle, 0, 0);
 }
 
-/* Waits, with growing pauses, until no client on this node, or on other nodes, has it open. */
+/* Waits, with growing pauses, until no client on this node, or on other nodes, writes to it. */
 static int wait_unused(RbdStore *s, rbd_image_t image, const char *name, bool here, STORAGED_ERR)
 {
         unsigned waited = 0, pause = PAUSE_FIRST_MS;
 
         for (;;) {
+                AUTO(image_closep) rbd_image_t again = NULL;
                 AUTO(watchers_deinit) Watchers w = { 0 };
                 char ip[CEPH_ADDRESS_MAX];
                 const char *found;
-                int r = look(s, image, name, &w, ip, err);
+                int r = ceph_own_address(&s->cluster, ip, err);
 
+                if (r >= 0 && waited > 0) /* the lock may have moved */
+                        r = image_open(s, name, NULL, IMAGE_READ, &again, err);
+                if (r >= 0)
+                        r = find_writers(s, again ?: image, name, &w, err);
                 if (r < 0)
                         return r;
                 found = find_client(&w, ip, here);
@@ -206,11 +218,10 @@ static int fence_unknown(RbdStore *s, const struct storaged_volname *vol, const 
 {
         AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(watchers_deinit) Watchers w = { 0 };
-        char ip[CEPH_ADDRESS_MAX];
         int r = image_open(s, vol->name, NULL, IMAGE_READ, &image, err);
 
         if (r >= 0)
-                r = look(s, image, vol->name, &w, ip, err);
+                r = find_writers(s, image, vol->name, &w, err);
         if (r < 0 || w.n == 0)
                 return r;
         return error_set(err, -EBUSY,
@@ -241,10 +252,8 @@ static int add_present(RbdStore *s, const char *name, const char *ip, json_objec
 {
         AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(watchers_deinit) Watchers w = { 0 };
-        char tag[128], ids[1024], cookies[1024], addresses[1024];
-        size_t n_tag = sizeof(tag), n_ids = sizeof(ids), n_cookies = sizeof(cookies), n_addresses = sizeof(addresses);
-        int r = image_open(s, name, NULL, IMAGE_READ, &image, err), exclusive;
-        ssize_t n;
+        AUTO(strlist_deinit) StrList lockers = STRLIST_INIT;
+        int r = image_open(s, name, NULL, IMAGE_READ, &image, err);
 
         if (r < 0)
                 return r;
@@ -253,10 +262,10 @@ static int add_present(RbdStore *s, const char *name, const char *ip, json_objec
                 return image_fail(s, r, "list the watchers of", name, err);
         for (size_t i = 0; i < w.n; i++)
                 add_client(clients, ip, w.items[i].addr);
-        n = rbd_list_lockers(image, &exclusive, tag, &n_tag, ids, &n_ids, cookies, &n_cookies, addresses, &n_addresses);
-        for (const char *at = addresses; n > 0; n--, at += strlen(at) + 1)
-                add_client(clients, ip, at);
-        return n < 0 && n != -ENOENT ? image_fail(s, (int) n, "look at the lock of", name, err) : 0;
+        r = watchers_list_lockers(image, &lockers);
+        for (size_t i = 0; i < lockers.n; i++)
+                add_client(clients, ip, lockers.items[i]);
+        return r < 0 ? image_fail(s, r, "look at the lock of", name, err) : 0;
 }
 
 /*

@@ -52,27 +52,56 @@ static bool is_mirror(const Mirrors *m, const rbd_image_watcher_t *w)
         return false;
 }
 
+static void drop(Watchers *w, size_t i)
+{
+        rbd_watchers_list_cleanup(&w->items[i], 1);
+        w->items[i] = w->items[--w->n];
+}
+
 int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret)
 {
         AUTO(mirrors_deinit) Mirrors mirrors = { 0 };
-        size_t n = WATCHERS_MAX, kept = 0;
+        size_t n = WATCHERS_MAX;
         int r = rbd_watchers_list(image, ret->items, &n);
 
         if (r < 0)
                 return r;
+        ret->n = n;
         if (n > 0)
                 mirrors_find(io, &mirrors);
-        for (size_t i = 0; i < n; i++) {
-                rbd_image_watcher_t w = ret->items[i];
-
-                if (!is_mirror(&mirrors, &w)) { /* swap them, because all must be freed in the end */
-                        ret->items[i] = ret->items[kept];
-                        ret->items[kept++] = w;
-                }
-        }
-        rbd_watchers_list_cleanup(ret->items + kept, n - kept);
-        ret->n = kept;
+        while (n-- > 0)
+                if (is_mirror(&mirrors, &ret->items[n]))
+                        drop(ret, n);
         return 0;
+}
+
+int watchers_list_lockers(rbd_image_t image, StrList *ret)
+{
+        char tag[128], ids[1024], cookies[1024], addresses[1024];
+        size_t n_tag = sizeof(tag), n_ids = sizeof(ids), n_cookies = sizeof(cookies), n_addresses = sizeof(addresses);
+        int exclusive;
+        ssize_t n = rbd_list_lockers(image, &exclusive, tag, &n_tag, ids, &n_ids, cookies, &n_cookies, addresses,
+                                     &n_addresses);
+
+        for (const char *at = addresses; n > 0; n--, at += strlen(at) + 1)
+                if (strlist_adds(ret, at) < 0)
+                        return -ENOMEM;
+        return n == -ENOENT ? 0 : (int) n;
+}
+
+int watchers_read_writers(rados_ioctx_t io, rbd_image_t image, Watchers *ret)
+{
+        AUTO(strlist_deinit) StrList lockers = STRLIST_INIT;
+        uint64_t features = 0;
+        int r = watchers_read(io, image, ret) ?: rbd_get_features(image, &features);
+
+        if (r < 0 || !(features & RBD_FEATURE_EXCLUSIVE_LOCK))
+                return r;
+        r = watchers_list_lockers(image, &lockers);
+        for (size_t i = ret->n; r >= 0 && i-- > 0;)
+                if (!strlist_has(&lockers, ret->items[i].addr))
+                        drop(ret, i);
+        return r;
 }
 
 void watchers_deinit(Watchers *w)

@@ -10,6 +10,13 @@ typedef struct Watchers {
         size_t n;
 } Watchers;
 
+/* Appends the addresses of the clients that held a lock when `image` was opened. They may be dead. */
+int watchers_list_lockers(rbd_image_t image, StrList *ret);
 /* Omits the daemons of rbd-mirror, which copy an image while a guest uses it. -ERANGE: more than WATCHERS_MAX. */
 int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret);
+/*
+ * Only those that write. QEMU watches an image even to read its snapshot, so with the feature exclusive-lock only the
+ * lock's owner counts. `image` knows the owner of the time when it was opened.
+ */
+int watchers_read_writers(rados_ioctx_t io, rbd_image_t image, Watchers *ret);
 void watchers_deinit(Watchers *w);

@@ -17,8 +17,8 @@ YEAR = 365 * 86400
 class Writer:
     """A program of a node that has an image open and writes on command."""
 
-    def __init__(self, wrapper, path):
-        self.process = subprocess.Popen([*wrapper, "qemu-io", "-f", "raw", "-n", path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+    def __init__(self, wrapper, path, *options):
+        self.process = subprocess.Popen([*wrapper, "qemu-io", "-f", "raw", "-n", *options, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=subprocess.STDOUT, text=True)
 
     def say(self, command):
@@ -48,7 +48,7 @@ class Nodes(CephNodes):
         super().setUp()
         self.frozen = set()
         self.clean_blocklist()
-        self.add_rbd()
+        self.pool = self.add_rbd()
         wait_until(lambda: any(r["storage"] == "kube" for r in self.n2.get("/nodes/n2/storage")), "n2 knows the storage")
         self.volid = self.n1.alloc("kube", vmid=100, size="8192")
 
@@ -95,6 +95,18 @@ class Nodes(CephNodes):
         wait_until(lambda: not self.n1.get(self.n1.at("kube", "/holders"), volume=self.volid), "the image is closed")
         self.activate(self.n1)
         self.assertIn("n1", self.fails_to_activate(self.n2), "the lease")
+
+    def test_a_reader_of_a_snapshot_blocks_no_guest(self):
+        self.n1.pvesm("snapshot", "add", self.volid, "nightly")
+        reader = Writer(self.on(2), self.n2.pvesm("path", self.volid, "--snapshot", "nightly").out.strip(), "-r")
+        self.addCleanup(reader.end)
+        self.assertIn("ops", reader.say("read 0 4096"))
+        for node in self.n2, self.n1:
+            self.activate(node)
+            node.pvesm("deactivate", self.volid)
+        self.python("rbd.Image(io(sys.argv[1]), 'vm-100-disk-0').update_features("
+                    "rbd.RBD_FEATURE_EXCLUSIVE_LOCK | rbd.RBD_FEATURE_OBJECT_MAP | rbd.RBD_FEATURE_FAST_DIFF, False)", self.pool)
+        self.assertIn("client 10.77.1.2:0/", self.fails_to_activate(self.n1), "without a lock, it may be a writer")
 
     def test_holders_are_the_watchers(self):
         self.activate(self.n1)
