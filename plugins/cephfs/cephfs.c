@@ -442,7 +442,7 @@ static int cephstore_act(const struct storaged_host *host, void *self, const cha
 
 /* --- what it is */
 
-static const struct storaged_action actions[] = { FENCING_ACTIONS, { 0 } };
+static const struct storaged_action actions[] = { CEPH_FENCING_ACTIONS, { 0 } };
 
 static const struct storaged_property properties[] = {
         { .name = "path", .flags = STORAGED_PROPERTY_FIXED | STORAGED_PROPERTY_REQUIRED },

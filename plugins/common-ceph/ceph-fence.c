@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <time.h>
 
@@ -24,6 +25,7 @@
 #define YEAR_S (365 * 86400)
 #define DECADE_S (10 * YEAR_S) /* `pvesm fence`: it seems to start in the future, so no reboot ends it */
 #define DAY_S 86400
+#define BLOCKLIST_REMEDY "add 'profile rbd' to its mon caps with `ceph auth caps`"
 #define CLOCKS_S 5 /* maximum difference between the clocks of a monitor and this node; Ceph warns at 0.05 s */
 
 /* --- addresses */
@@ -95,22 +97,59 @@ static void entry_of_address(const char *ip, char ret[static CEPH_ENTRY_MAX])
 
 /* --- the blocklist */
 
+static bool is_denied(int code)
+{
+        return code == -EACCES || code == -EPERM;
+}
+
 static int blocklist(CephCluster *c, const char *operation, const char *address, double seconds, STORAGED_ERR)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *o = json_object_new_object();
+        int r;
 
         (void) json_object_object_add(o, "prefix", json_object_new_string("osd blocklist"));
         (void) json_object_object_add(o, "blocklistop", json_object_new_string(operation));
         (void) json_object_object_add(o, "addr", json_object_new_string(address));
         if (seconds > 0)
                 (void) json_object_object_add(o, "expire", json_object_new_double(seconds));
-        return ceph_mon_object(c, o, NULL, err);
+        r = ceph_mon_object(c, o, NULL, &why);
+        if (is_denied(r) && str_eq(operation, "add"))
+                return error_set(
+                        err, r,
+                        "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: " BLOCKLIST_REMEDY,
+                        c->storage, c->user);
+        return r < 0 ? error_set(err, r, "%s", why.text) : r;
 }
 
-/* Tries to remove an entry that doesn't exist, to find out whether this user is allowed to. */
+/* The monitors check the user's caps before they parse the address, so this changes nothing. */
+static int check_right(CephCluster *c, const char *operation, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = blocklist(c, operation, "storaged-probe/0", 0, &why);
+
+        return r >= 0 || r == -EINVAL ? 0 : error_set(err, r, "%s", why.text);
+}
+
 static bool may_unfence(CephCluster *c)
 {
-        return blocklist(c, "rm", "0.0.0.0:0/1", 0, NULL) >= 0;
+        return check_right(c, "rm", NULL) >= 0;
+}
+
+int ceph_fence_report(CephCluster *c, storaged_finding_fn fn, void *userdata)
+{
+        char summary[384];
+        const struct storaged_finding f = { .size = sizeof(f),
+                                            .code = "CANNOT_BLOCKLIST",
+                                            .severity = "warning",
+                                            .summary = summary,
+                                            .action = BLOCKLIST_REMEDY };
+
+        (void) snprintf(summary, sizeof(summary),
+                        "client.%.128s may not add to Ceph's blocklist, so guests can't write to their disks after a "
+                        "crash or a failover",
+                        c->user);
+        return is_denied(check_right(c, "add", NULL)) ? fn(userdata, &f) : 0;
 }
 
 static int fence_clients(CephCluster *c, const char *node, json_object *clients, STORAGED_ERR)
@@ -275,6 +314,18 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
 
 /* --- a whole node, until the administrator unfences it */
 
+static int init_as(const CephCluster *c, const char *user, const char *keyring, CephCluster *ret, STORAGED_ERR)
+{
+        const struct storaged_pair pairs[] = { { "username", user },
+                                               { "keyring", keyring },
+                                               { "monhost", c->monhost } };
+        const struct storaged_config config = {
+                .size = sizeof(config), .storage = c->storage, .pairs = pairs, .n_pairs = c->monhost ? 3 : 2
+        };
+
+        return ceph_cluster_init(ret, c->host, &config, err);
+}
+
 int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
 {
         static const char *const dirs[] = { "/etc/pve/priv", "/etc/ceph" };
@@ -282,14 +333,9 @@ int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
         for (size_t i = 0; i < 2; i++) {
                 AUTO(freep) char *path = NULL;
                 int r = str_printf(&path, "%s%s/ceph.client.admin.keyring", c->host->root, dirs[i]);
-                const struct storaged_pair pairs[] = { { "keyring", path }, { "monhost", c->monhost } };
-                const struct storaged_config config = {
-                        .size = sizeof(config), .storage = c->storage, .pairs = pairs, .n_pairs = c->monhost ? 2 : 1
-                };
 
-                if (r < 0 || access(path, R_OK) < 0)
-                        continue;
-                return ceph_cluster_init(ret, c->host, &config, err);
+                if (r >= 0 && access(path, R_OK) == 0)
+                        return init_as(c, "admin", path, ret, err);
         }
         return error_set(err, -EOPNOTSUPP,
                          "to change the caps of client.%s, node '%s' needs "
@@ -311,7 +357,7 @@ static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, S
                 r = -ETIMEDOUT; /* each change waits for a new map, which may take longer than a command may */
                 for (int k = 0; r == -ETIMEDOUT && k < 3; k++)
                         r = blocklist(c, is_fence ? "add" : "rm", entry, is_fence ? DECADE_S : 0, err);
-                if (!is_fence && (r == -EACCES || r == -EPERM))
+                if (!is_fence && is_denied(r))
                         return error_set(err, r,
                                          "client.%s may not remove entries: run `ceph osd blocklist rm %s` as an "
                                          "administrator, then try again",
@@ -338,32 +384,71 @@ static int confirm_all(CephCluster *c, const StrList *addresses, STORAGED_ERR)
         return r < 0 ? ceph_fail(c, r, err, "wait for the map in which the node is fenced") : 0;
 }
 
-/* `profile rbd` may add entries, but not remove them. If this fails too, the first error says what to do. */
-static bool unfence_as_admin(const CephCluster *c, const StrList *addresses)
+static int connect_and_change(CephCluster *c, const char *action, const StrList *addresses, STORAGED_ERR)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(ceph_cluster_deinit) CephCluster admin = { 0 };
+        int r = ceph_cluster_connect(c, err);
 
-        if (ceph_fence_find_admin(c, &admin, &ignored) < 0)
+        if (r < 0 || str_eq(action, "fence-check"))
+                return r;
+        return str_eq(action, "fence-probe") ? check_right(c, "add", err)
+                                             : change_all(c, addresses, str_eq(action, "fence"), err);
+}
+
+static bool change_with_keyring(const CephCluster *c, const char *keyring, const char *action, const StrList *addresses)
+{
+        AUTO(fclosep) FILE *f = fopen(keyring, "re");
+        char line[256], user[129];
+        bool is_done = false;
+
+        while (f && !is_done && fgets(line, sizeof(line), f)) {
+                AUTO(ceph_cluster_deinit) CephCluster other = { 0 };
+
+                if (sscanf(line, " [client.%128[^]]", user) != 1 || init_as(c, user, keyring, &other, NULL) < 0)
+                        continue;
+                CEPH_WATCH(&other.watch, CEPH_LONG_MS, "use the blocklist");
+                is_done = connect_and_change(&other, action, addresses, NULL) >= 0;
+        }
+        explicit_bzero(line, sizeof(line));
+        return is_done;
+}
+
+/*
+ * A Ceph cluster has one blocklist, so any of its users will do: that of an RBD storage, or the administrator. A user
+ * of CephFS usually may not add entries, and `profile rbd` may not remove them.
+ */
+static bool change_as_other(const CephCluster *c, const char *action, const StrList *addresses)
+{
+        AUTO(globfree) glob_t found = { 0 };
+        AUTO(freep) char *pattern = NULL;
+
+        if (str_printf(&pattern, "%s/etc/{pve/priv/ceph/*,{pve/priv,ceph}/ceph.client.admin}.keyring", c->host->root) <
+                    0 ||
+            glob(pattern, GLOB_BRACE, NULL, &found) != 0)
                 return false;
-        CEPH_WATCH(&admin.watch, CEPH_LONG_MS, "use the blocklist");
-        return ceph_cluster_connect(&admin, &ignored) >= 0 && change_all(&admin, addresses, false, &ignored) >= 0;
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                if (!str_eq(found.gl_pathv[i], c->keyring) &&
+                    change_with_keyring(c, found.gl_pathv[i], action, addresses))
+                        return true;
+        return false;
 }
 
 int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
-        int r = fencing_get_addresses(f, "addresses", &addresses, err);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        bool is_probe = str_eq(f->action, "fence-probe"), is_undo = str_eq(f->action, "unfence");
+        int r = is_probe ? 0 : fencing_get_addresses(f, "addresses", &addresses, err);
 
-        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
-        if (r >= 0)
-                r = ceph_cluster_connect(c, err);
-        if (r >= 0 && !str_eq(f->action, "fence-check"))
-                r = change_all(c, &addresses, str_eq(f->action, "fence"), err);
-        if ((r == -EACCES || r == -EPERM) && str_eq(f->action, "unfence") && unfence_as_admin(c, &addresses))
-                return 0;
-        if (r < 0 || str_eq(f->action, "unfence"))
+        if (r < 0)
                 return r;
+        CEPH_WATCH(&c->watch, CEPH_LONG_MS, "use the blocklist");
+        r = connect_and_change(c, f->action, &addresses, &why);
+        if (is_denied(r) && (c->rados || is_undo) && change_as_other(c, f->action, &addresses))
+                r = 0;
+        if (r < 0)
+                return error_set(err, r, "%s", why.text);
+        if (is_probe || is_undo)
+                return 0;
         r = confirm_all(c, &addresses, err);
         return r < 0 ? r
                      : fencing_answer(f, true, "Ceph blocklist", "the OSD map lists %s", fencing_get(f, "addresses"));

@@ -37,7 +37,10 @@ int ceph_fence_time(const char *until, int64_t *ret);
 
 /* Prepares a connection to the same cluster as client.admin. -EOPNOTSUPP: this node does not have that keyring. */
 int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR);
-/* The actions fence, fence-check and unfence. Connects, and sets its own watch. */
+/* A finding if the user may not add to the blocklist, which librbd does to break the lock of a dead client. */
+int ceph_fence_report(CephCluster *c, storaged_finding_fn fn, void *userdata);
+#define CEPH_FENCING_ACTIONS FENCING_ACTIONS, FENCING_ACTION("fence-probe", "Check the right to use the blocklist.")
+/* These actions, except fence-try. Connects, and sets its own watch. */
 int ceph_fence_act(CephCluster *c, const FencingCall *f, STORAGED_ERR);
 /* Answers fence-try by the result of a write. Returns `code` if that proves nothing. */
 int ceph_fence_answer_trial(const FencingCall *f, const char *method, int code);

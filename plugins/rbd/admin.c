@@ -4,6 +4,7 @@
  * returns one JSON document.
  */
 #include "rbd/admin.h"
+#include "common-ceph/ceph-fence.h"
 #include "rbd/fencing.h"
 #include "rbd/store.h"
 
@@ -142,7 +143,7 @@ const struct storaged_action rbd_actions[] = {
         { "ceph-pool-destroy", "Remove an unused pool", STORAGED_ACTION_TASK, destroy_params },
         { "flatten", "Copy all data into a linked clone, so that it no longer needs its template",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, flatten_params },
-        FENCING_ACTIONS,
+        CEPH_FENCING_ACTIONS,
         { 0 },
 };
 

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "common-ceph/ceph-fence.h"
 #include "rbd/header.h"
 
 #define MARK "storaged.freed" /* metadata of an image: `NODE ID`, with the node that frees it */
@@ -310,6 +311,8 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         r = store_open(s, err);
         if (r >= 0)
                 r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        if (r == 0)
+                r = ceph_fence_report(&s->cluster, fn, userdata);
         if (r == 0)
                 r = receive_report(s, fn, userdata, err);
         return r != 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });

@@ -105,6 +105,7 @@ class Pool(Base):
         self.assertEqual((self.trial(self.n1), self.trial(self.n2), self.trial(self.n2, "own")), ("accepted", "permission denied", "accepted"))
         self.step(self.n1, "unfence", last="1", **params)
         self.assertEqual(self.mon("auth get", entity="client.kube")[0]["caps"], caps)
+        self.n1.pvesm("remove", "own")  # its key could unfence
 
         self.n1.pvesm("fence", "n2")
         self.n1.pvesm("unfence", "n2", "--force")
@@ -115,6 +116,10 @@ class Pool(Base):
         self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
         self.n1.pvesm("unfence", "n2", "--force")
 
+    def test_user_who_may_not_blocklist_is_reported(self):
+        self.add_rbd(pool="rbd", username="old", keyring=self.new_key("old", mon="allow r", osd="allow rwx pool=rbd"))
+        self.assertIn("client.old may not add to Ceph's blocklist", self.n1.pvesm("doctor", check=False).out)
+
 
 class FileSystem(Base):
     CEPH = {"mds": 1}
@@ -122,12 +127,18 @@ class FileSystem(Base):
 
     def test_file_system_is_fenced(self):
         os.makedirs(f"{self.n1.root}/etc/pve/priv/ceph", exist_ok=True)
-        Path(self.n1.root, "etc/pve/priv/ceph/files.secret").write_text(mds_key(self.admin_keyring()) + "\n")
-        Path(self.n1.root, "etc/pve/storage.cfg").write_text(f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tdisable\n")
+        Path(self.n1.root, "etc/pve/priv/ceph/files.secret").write_text(mds_key(self.new_key("files", mon="allow r", mds="allow rw", osd="allow rw tag cephfs data=*")) + "\n")
+        Path(self.n1.root, "etc/pve/storage.cfg").write_text(f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tusername files\n\tdisable\n")
         self.wait_recorded()
         self.assertEqual(self.trial(self.n2, "files"), "accepted")
+        probe = self.n1.request("POST", "/nodes/localhost/fence-step", dict(storage="files", action="fence-probe", params="{}"))
+        self.assertIn("client.files may not add to Ceph's blocklist", self.fails(probe))
+        self.add_rbd(username="kube", keyring=self.new_key("kube", mon="profile rbd", osd="profile rbd"))
+        self.step(self.n1, "fence-probe", "files")
+        self.assertEqual(self.mon("osd dump")["blocklist"], {})
         self.assertIn("files: fenced by Ceph blocklist", self.n1.pvesm("fence", "n2").out)
         self.assertIn(self.trial(self.n2, "files"), ("blocklisted", "permission denied"))
+        Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring").write_text(self.admin_keyring())
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2, "files") == "accepted", "n2 writes")
 
