@@ -9,6 +9,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 
 #include "base/str.h"
 #include "wire/json-rows.h"
@@ -90,13 +91,30 @@ static bool is_image_data(const char *name)
         return str_skip(name, "rbd_data.") || str_skip(name, "journal_data.");
 }
 
+/* What users of RBD keep beside their images. It proves nothing: ceph-csi has the same objects for CephFS. */
+static bool is_bookkeeping(const char *name)
+{
+        static const char *const patterns[] = {
+                "csi.*",         /* Kubernetes */
+                "backup.*.meta", /* OpenStack's Cinder */
+                "gateway.conf",  /* ceph-iscsi */
+                "nvmeof*.state", /* the NVMe gateway */
+                "*.rbd",         /* the header of an image of format 1 */
+        };
+
+        for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+                if (fnmatch(patterns[i], name, 0) == 0)
+                        return true;
+        return false;
+}
+
 static void count_object(PoolEvidence *e, const char *name)
 {
         const char *application = object_application(name);
 
         e->n_seen++;
         if (!application) {
-                if (e->n_other++ == 0)
+                if (!is_bookkeeping(name) && e->n_other++ == 0)
                         (void) snprintf(e->other_example, sizeof(e->other_example), "%s", name);
         } else if (strcmp(application, "rbd") == 0) {
                 e->n_rbd++;

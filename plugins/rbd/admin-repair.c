@@ -210,8 +210,9 @@ static int repair_raised(Admin *a, bool dry_run, json_object *rows, STORAGED_ERR
         json_object_object_foreach (all, code, check) {
                 const Check *known = check_find(code);
 
-                (void) check;
-                if (known && known->repair)
+                if (json_get_bool(check, "muted", false))
+                        admin_log(a, "%s is muted, and is left alone unless you name it with --check", code);
+                else if (known && known->repair)
                         r = repair_raised_check(a, known, dry_run, rows, err);
                 else
                         admin_log(a, "%s can't be repaired automatically: %s", code,

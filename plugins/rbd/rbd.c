@@ -205,16 +205,14 @@ static void add_health(RbdStore *s, struct storaged_status *status)
         json_object *pool;
 
         ceph_add_degraded(&s->cluster, pools, false, status, &health);
-        if (!json_get(json_get(health, "checks"), "POOL_APP_NOT_ENABLED") ||
+        if (!ceph_check_raised(health, "POOL_APP_NOT_ENABLED") ||
             ceph_mon(&s->cluster, &map, NULL, "osd dump", NULL) < 0)
                 return;
         pool = ceph_json_find(json_get(map, "pools"), "pool_name", s->pool);
         if (!pool || pool_applications(pool, NULL) != 0)
                 return;
         (void) snprintf(status->repairs, sizeof(status->repairs), "POOL_APP_NOT_ENABLED");
-        if (ceph_check_raised(health, "POOL_APP_NOT_ENABLED"))
-                ceph_add_reason(status, "POOL_APP_NOT_ENABLED",
-                                "the pool has no application set; `pvesm ceph repair` sets it");
+        ceph_add_reason(status, "POOL_APP_NOT_ENABLED", "the pool has no application set; `pvesm ceph repair` sets it");
 }
 
 static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)

@@ -183,6 +183,12 @@ class Repair(Admin):
         self.assertEqual(self.checks(), {})
         self.assertIn("nothing to repair", self.ceph("repair", "kube").out)
 
+    def test_pools_of_kubernetes_and_openstack(self):
+        self.bare_pool("kube", "rbd_directory", "rbd_id.csi-vol-1", "csi.volumes.default", "csi.volume.1", "csi.snaps.default")
+        self.bare_pool("backups", "rbd_directory", "rbd_id.volume-1.backup.2", "backup.2.meta")
+        self.ceph("repair")
+        self.assertEqual((self.applications("kube"), self.applications("backups"), self.checks()), (["rbd"], ["rbd"], {}))
+
     def test_it_becomes_ready_for_images(self):
         self.bare_pool("kube", "rbd_id.x")
         self.ceph("repair", "kube")
@@ -262,6 +268,9 @@ class Repair(Admin):
         code = "AUTH_INSECURE_GLOBAL_ID_RECLAIM_ALLOWED"
         wait_until(lambda: code in self.checks(), "the check is raised")
         self.assertIn(code, [c["code"] for c in self.health()["checks"]])
+        self.mon("health mute", code=code)
+        self.assertIn(f"{code} is muted", self.ceph("repair").out)
+        self.assertIn(code, self.checks())
         self.ceph("repair", "--check", code)
         self.assertEqual(self.checks(), {})
 
