@@ -547,6 +547,42 @@ static int check_unused(Admin *a, const PoolMap *m, json_object *pool, STORAGED_
         return 0;
 }
 
+/* Whether a grant of OSD caps is limited to that pool, to its data pool, or to one that no longer exists. */
+static bool is_grant_obsolete(const PoolMap *m, const char *grant, const char *pool)
+{
+        const char *limit = strstr(grant, " pool"), *rest;
+        char name[256];
+
+        if (!limit || sscanf(limit, " pool%*[= \"']%255[^ \"']", name) != 1)
+                return false;
+        rest = str_skip(name, pool);
+        return str_eq(rest, "") || str_eq(rest, "-data") ||
+               !ceph_json_find(json_get(m->osd_map, "pools"), "pool_name", name);
+}
+
+/* Only its caps show who else may need a user: storage.cfg does not know the cluster's other clients. */
+static int check_client_unused(Admin *a, const PoolMap *m, const char *entity, const char *pool, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList grants = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *found = NULL;
+        int r = ceph_mon(&a->cluster, &found, &why, "auth get", "entity", entity, NULL);
+        json_object *caps = json_get(ceph_json_find(found, "entity", entity), "caps");
+        bool is_unused;
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : error_set(err, r, "%s", why.text);
+        if (strlist_split(&grants, json_get_string(caps, "osd") ?: "", ",;") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        is_unused = grants.n > 0 && !json_get(caps, "mds");
+        for (size_t i = 0; i < grants.n; i++)
+                is_unused &= is_grant_obsolete(m, grants.items[i], pool);
+        return is_unused ? 0
+                         : error_set_param(err, -EBUSY, "client",
+                                           "%s is not only for pool '%s', as its caps are %.400s: leave --client out",
+                                           entity, pool, json_object_get_string(caps) ?: "empty");
+}
+
 int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)
 {
         AUTO(pool_map_deinit) PoolMap m = { 0 };
@@ -561,7 +597,10 @@ int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)
         pool = pool_find(a, &m, name ? name : "", err);
         if (!pool)
                 return -ENOENT;
+        (void) snprintf(entity, sizeof(entity), "client.%.128s", client ?: "");
         r = check_unused(a, &m, pool, err);
+        if (r >= 0 && client)
+                r = check_client_unused(a, &m, entity, name, err);
         if (r < 0 || storaged_config_get_bool(a->args, "dry-run"))
                 return r;
         r = pool_delete(a, name, err);
@@ -570,6 +609,5 @@ int act_pool_destroy(Admin *a, json_object **ret, STORAGED_ERR)
         admin_log(a, "removed pool %s", name);
         if (!client)
                 return 0;
-        (void) snprintf(entity, sizeof(entity), "client.%.128s", client);
         return ceph_mon(&a->cluster, NULL, err, "auth del", "entity", entity, NULL);
 }

@@ -439,6 +439,15 @@ class Pools(Admin):
         self.mon("osd pool application enable", pool="theirs", app="rgw")
         self.ceph("pool", "remove", "spare")
 
+    def test_destroy_keeps_a_user_that_others_need(self):
+        self.ceph("pool", "create", "kube", "--client", "only")
+        self.new_key("both", mon="profile rbd", osd="profile rbd pool=kube, profile rbd pool=rbd")
+        self.new_key("all", mon="profile rbd", osd="profile rbd")
+        for user in "both", "all":
+            self.refused(self.ceph("pool", "destroy", "kube", "--client", user, check=False), f"client.{user} is not only for pool 'kube'")
+        self.ceph("pool", "destroy", "kube", "--client", "only")
+        self.assertNotIn("client.only", str(self.mon("auth ls")))
+
     def test_destroy_refuses_what_others_use(self):
         self.bare_pool("theirs")
         self.mon("osd pool application enable", pool="theirs", app="rgw")
