@@ -344,6 +344,22 @@ static int make_base_snapshot(RbdStore *s, const char *name, const char *snap, b
         return r < 0 && r != -EBUSY ? image_fail(s, r, "protect a snapshot of", name, err) : 0;
 }
 
+/* An interrupted conversion leaves one, and so does renaming a template back. It lacks what was written since. */
+static int remove_old_base_snapshot(RbdStore *s, const char *name, STORAGED_ERR)
+{
+        AUTO(image_closep) rbd_image_t image = NULL;
+        int r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);
+
+        if (r >= 0)
+                r = image_remove_snapshot(s, image, name, TEMPLATE_SNAPSHOT, err);
+        if (r == -EBUSY)
+                return error_set(err, r,
+                                 "storage '%s': '%s' was a template before, and still has linked clones of its old "
+                                 "data: free them, or run `pvesm rbd flatten` on them",
+                                 s->cluster.storage, name);
+        return r;
+}
+
 /* Creates the snapshot first and renames last, so that every image called base-… can be cloned. */
 int rbdstore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLNAME_MAX], STORAGED_ERR)
 {
@@ -362,6 +378,8 @@ int rbdstore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED
                 r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &image, err);
         if (r >= 0)
                 r = image_check_unused(s, image, vol->name, "convert to a template", err);
+        if (r >= 0)
+                r = remove_old_base_snapshot(s, vol->name, err);
         if (r >= 0)
                 r = make_base_snapshot(s, vol->name, TEMPLATE_SNAPSHOT, true, err);
         if (r >= 0)

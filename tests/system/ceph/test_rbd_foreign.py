@@ -247,6 +247,17 @@ with rbd.Image(ctx, 'vm-501-disk-0') as image:
                                           "base-500-disk-0/vm-502-disk-0": "base-500-disk-0@__base__"})
         self.assertNotIn("parent", self.d.get(self.d.at("kube", "/content/kube:vm-501-disk-0")))
 
+    def test_a_template_that_was_renamed_back_and_updated(self):
+        d, volume, base = self.d, self.d.alloc("kube", vmid=100, size="4096"), "kube:base-100-disk-0"
+        d.pvesm("template", volume)
+        d.done(d.post(d.at("kube", "/clone"), volume=base, vmid=200))
+        self.python("rbd.RBD().rename(io(sys.argv[1]), 'base-100-disk-0', 'vm-100-disk-0')", self.pool)
+        self.inside("qemu-io", "-f", "raw", "-c", "write -P 7 0 512", d.path(volume))
+        self.assertIn("linked clones of its old data", d.pvesm("template", volume, check=False).err)
+        d.pvesm("free", "kube:vm-200-disk-0")
+        d.pvesm("template", volume)
+        self.inside("qemu-io", "-f", "raw", "-c", "read -P 7 0 512", d.path(d.done(d.post(d.at("kube", "/clone"), volume=base, vmid=200))))
+
     def test_a_linked_clone_becomes_a_template(self):
         base = self.task("POST", "/template", volume=self.volume())
         clone = self.task("POST", "/clone", volume=base, vmid=200)
