@@ -125,11 +125,9 @@ int rbdstore_deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORA
         AUTO(image_closep) rbd_image_t image = NULL;
         int r;
 
-        if (snap && !s->is_krbd)
-                return 0;
         STORE_WATCH(s, "deactivate '%s'", vol->name);
         r = store_open(s, err);
-        if (r >= 0 && s->is_krbd)
+        if (r >= 0) /* krbd may have been turned off since the activation */
                 r = krbd_unmap(s, vol->name, snap, err);
         if (r >= 0 && snap)
                 return 0;

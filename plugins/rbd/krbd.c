@@ -13,24 +13,41 @@
 #include <sys/stat.h>
 
 #include "common-ceph/ceph-kernel.h"
+#include "common-ceph/ceph-mon.h"
+#include "common/sysfs.h"
 
 #define BUS "/sys/bus/rbd"
+#define CONNECT_S 30 /* the kernel tries one monitor at a time, each for 3 s or more */
 
 /* --- which device */
 
-static bool attribute_is(const char *device, const char *name, const char *expected)
+/* "" if it can't be read. */
+static const char *read_attribute(const char *device, const char *name, char ret[static 512])
 {
-        char path[512], text[512] = "";
-        AUTO(closep) int fd = -EBADF;
-        ssize_t n;
+        char path[512];
 
         (void) snprintf(path, sizeof(path), BUS "/devices/%s/%s", device, name);
-        fd = open(path, O_RDONLY | O_CLOEXEC);
-        n = fd < 0 ? -1 : read(fd, text, sizeof(text) - 1);
-        if (n < 0)
-                return false;
-        text[n > 0 && text[n - 1] == '\n' ? n - 1 : n] = '\0';
-        return strcmp(text, expected) == 0;
+        return sysfs_text(AT_FDCWD, path, ret, 512) > 0 ? ret : "";
+}
+
+static bool attribute_is(const char *device, const char *name, const char *expected)
+{
+        char text[512];
+
+        return str_eq(read_attribute(device, name, text), expected);
+}
+
+static bool is_of_store(const RbdStore *s, const char *device)
+{
+        return attribute_is(device, "pool", s->pool) && attribute_is(device, "pool_ns", s->namespace ?: "");
+}
+
+static bool is_device_read_only(const char *device)
+{
+        char path[64], text[8];
+
+        (void) snprintf(path, sizeof(path), "/sys/block/rbd%s/ro", device);
+        return sysfs_text(AT_FDCWD, path, text, sizeof(text)) > 0 && str_eq(text, "1");
 }
 
 static int find_fsid(RbdStore *s, char ret[static 40], STORAGED_ERR)
@@ -40,27 +57,49 @@ static int find_fsid(RbdStore *s, char ret[static 40], STORAGED_ERR)
         return r < 0 ? ceph_fail(&s->cluster, r, err, "get the id of the cluster") : 0;
 }
 
-/* The number of the device as text; "": not mapped. */
-static int find_device(RbdStore *s, const char *name, const char *snap, char ret[static 16], STORAGED_ERR)
+/* The numbers of all devices of this Ceph cluster. */
+static int list_devices(RbdStore *s, StrList *ret, STORAGED_ERR)
 {
         DIR *d = opendir(BUS "/devices");
         struct dirent *e;
         char fsid[40];
         int r = find_fsid(s, fsid, err);
 
-        ret[0] = '\0';
         while (r >= 0 && d && (e = readdir(d)))
-                if (e->d_name[0] != '.' && strlen(e->d_name) < 16 && attribute_is(e->d_name, "cluster_fsid", fsid) &&
-                    attribute_is(e->d_name, "pool", s->pool) &&
-                    attribute_is(e->d_name, "pool_ns", s->namespace ? s->namespace : "") &&
-                    attribute_is(e->d_name, "name", name) &&
-                    attribute_is(e->d_name, "current_snap", snap ? snap : "-")) {
-                        (void) snprintf(ret, 16, "%.15s", e->d_name);
-                        break;
-                }
+                if (attribute_is(e->d_name, "cluster_fsid", fsid) && strlist_adds(ret, e->d_name) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
         if (d)
                 (void) closedir(d);
         return r;
+}
+
+/* The number of the device as text; "": not mapped. */
+static int find_device(RbdStore *s, const char *name, const char *snap, char ret[static 16], STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        int r = list_devices(s, &all, err);
+
+        ret[0] = '\0';
+        for (size_t i = 0; !ret[0] && i < all.n; i++)
+                if (attribute_is(all.items[i], "name", name) && is_of_store(s, all.items[i]) &&
+                    attribute_is(all.items[i], "current_snap", snap ?: "-"))
+                        (void) snprintf(ret, 16, "%.15s", all.items[i]);
+        return r;
+}
+
+/* The devices whose client is on the blocklist. If the monitors don't say, there are none. */
+static void list_blocklisted(RbdStore *s, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        AUTO_JSON *entries = NULL;
+        char address[512];
+
+        if (list_devices(s, &all, NULL) < 0 || all.n == 0 ||
+            ceph_mon(&s->cluster, &entries, NULL, "osd blocklist ls", NULL) < 0)
+                return;
+        for (size_t i = 0; i < all.n; i++)
+                if (ceph_json_find(entries, "addr", read_attribute(all.items[i], "client_addr", address)))
+                        (void) strlist_adds(ret, all.items[i]);
 }
 
 int krbd_path(RbdStore *s, const char *name, const char *snap, char *ret, size_t size, STORAGED_ERR)
@@ -79,7 +118,7 @@ int krbd_path(RbdStore *s, const char *name, const char *snap, char *ret, size_t
 
 /* --- mapping */
 
-int krbd_load(RbdStore *s, STORAGED_ERR)
+static int krbd_load(RbdStore *s, STORAGED_ERR)
 {
         int r;
 
@@ -87,6 +126,21 @@ int krbd_load(RbdStore *s, STORAGED_ERR)
         r = ceph_kernel_load(&s->cluster, "rbd", err);
         ceph_watch_resume(&s->cluster.watch);
         return r;
+}
+
+int krbd_check(RbdStore *s, STORAGED_ERR)
+{
+        AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
+        char name[512];
+
+        list_blocklisted(s, &dead);
+        for (size_t i = 0; i < dead.n; i++)
+                if (is_of_store(s, dead.items[i]))
+                        return error_set(err, -ESHUTDOWN,
+                                         "Ceph has blocklisted the kernel's client of '%s': stop its guest, and "
+                                         "activate the volume again",
+                                         read_attribute(dead.items[i], "name", name));
+        return krbd_load(s, err);
 }
 
 static int bus_write(RbdStore *s, const char *file, const char *text)
@@ -133,25 +187,32 @@ static int map(RbdStore *s, const char *name, const char *snap, const char *more
                 r = ceph_kernel_monitors(&s->cluster, monitors, sizeof(monitors), &is_v2, err);
         if (r < 0)
                 return r;
-        (void) snprintf(command, sizeof(command), "%s name=%s,key=client.%s,mount_timeout=3%s%s%s%s %s %s %s", monitors,
-                        s->cluster.user, s->cluster.user, is_v2 ? ",ms_mode=prefer-crc" : "", more,
+        (void) snprintf(command, sizeof(command), "%s name=%s,key=client.%s,mount_timeout=%d%s%s%s%s %s %s %s",
+                        monitors, s->cluster.user, s->cluster.user, CONNECT_S, is_v2 ? ",ms_mode=prefer-crc" : "", more,
                         s->namespace ? ",_pool_ns=" : "", s->namespace ? s->namespace : "", s->pool, name,
                         snap ? snap : "-");
-        ceph_watch_again(&s->cluster.watch); /* the kernel connects anew, and needs its whole mount_timeout */
         r = bus_write(s, "add", command);
         return r < 0 ? image_fail(s, r, "map", name, err) : 0;
 }
 
 int krbd_map(RbdStore *s, const char *name, const char *snap, bool is_read_only, bool is_for_windows, STORAGED_ERR)
 {
-        const char *mode = is_read_only ? ",ro" : "";
-        char device[16], path[512], bounced[32];
+        AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
+        char device[16], path[512], mode[16], bounced[32];
         int r = find_device(s, name, snap, device, err);
 
+        CEPH_WATCH(&s->cluster.watch, CONNECT_S * 1000 + CEPH_SHORT_MS, "map '%s'", name);
+        list_blocklisted(s, &dead);
+        if (r >= 0 && device[0] && (strlist_has(&dead, device) || (!is_read_only && is_device_read_only(device)))) {
+                r = krbd_unmap(s, name, snap, err);
+                device[0] = '\0';
+        }
         if (r >= 0 && !device[0]) {
+                /* Otherwise the new device would share the blocklisted client. */
+                (void) snprintf(mode, sizeof(mode), "%s%s", is_read_only ? ",ro" : "", dead.n > 0 ? ",noshare" : "");
                 (void) snprintf(bounced, sizeof(bounced), "%s,rxbounce", mode);
-                r = is_for_windows ? map(s, name, snap, bounced, NULL) : -EINVAL;
-                if (r < 0) /* kernels before 5.17 don't support rxbounce */
+                r = is_for_windows ? map(s, name, snap, bounced, err) : -EINVAL;
+                if (r == -EINVAL) /* kernels before 5.17 don't support rxbounce */
                         r = map(s, name, snap, mode, err);
                 if (r >= 0)
                         r = find_device(s, name, snap, device, err);

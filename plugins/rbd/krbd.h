@@ -3,16 +3,17 @@
 /* Images as block devices of the kernel (krbd 1). */
 #include "rbd/store.h"
 
-/* Loads the kernel's module unless it is loaded. A watch must be set. */
-int krbd_load(RbdStore *s, STORAGED_ERR);
+/* Loads the kernel's module, and checks that the storage's mappings still work. A watch must be set. */
+int krbd_check(RbdStore *s, STORAGED_ERR);
 /*
  * /dev/rbd-pve/<fsid>/<pool>[/<namespace>]/<image>[@<snapshot>], which krbd_map() creates. Needs the id of the cluster,
  * so it connects.
  */
 int krbd_path(RbdStore *s, const char *name, const char *snap, char *ret, size_t size, STORAGED_ERR);
 /*
- * Maps the image unless it is mapped, and creates the path. The store must be open. `is_for_windows`: Windows changes
- * the memory into which it reads, so the kernel needs a buffer (rxbounce), or it would repeat each read.
+ * Maps the image unless it has a mapping that works, and creates the path. The store must be open. `is_for_windows`:
+ * Windows changes the memory into which it reads, so the kernel needs a buffer (rxbounce), or it would repeat each
+ * read.
  */
 int krbd_map(RbdStore *s, const char *name, const char *snap, bool is_read_only, bool is_for_windows, STORAGED_ERR);
 /* Unmaps the image if it is mapped. -EBUSY: the device is in use. */

@@ -229,7 +229,7 @@ static int rbdstore_status(void *self, struct storaged_status *ret, STORAGED_ERR
         found.is_active = true;
         add_health(s, &found);
         /* It stays active, as its volumes can still be listed and moved. */
-        if (s->is_krbd && krbd_load(s, &why) < 0)
+        if (s->is_krbd && krbd_check(s, &why) < 0)
                 ceph_add_reason(&found, "krbd", why.text);
         *ret = found;
         return 0;

@@ -78,6 +78,31 @@ class Krbd(LabCase):
             self.must(1, "pvesm deactivate kube:vm-100-disk-0")
         self.must(1, "rm -r /etc/pve/nodes/old; pvesm free kube:vm-100-disk-0")
 
+    def test_mappings_that_do_not_work_are_replaced(self):
+        ceph.make_pools(self.lab, ["maps"])
+        self.must(1, "pvesm add rbd maps --pool maps --monhost 10.77.1.250 --keyring /share/ceph/keyring --krbd 1")
+        self.addCleanup(self.must, 1, "pvesm remove maps")
+        a, b = "maps:vm-100-disk-0", "maps:vm-100-disk-1"
+
+        def write(volume):
+            self.must(1, f"udevadm settle; pvesm activate {volume} && dd if=/dev/zero of=$(pvesm path {volume}) count=1 oflag=direct conv=nocreat")
+        self.must(1, f"pvesm alloc maps 100 '' 4M && pvesm alloc maps 100 '' 4M && pvesm activate {a} --mode read-only")
+        write(a)
+        ceph.command(self.lab, {"prefix": "osd blocklist", "blocklistop": "add", "addr": self.must(1, "cat /sys/bus/rbd/devices/0/client_addr")})
+        wait_until(lambda: "blocklisted the kernel's client of 'vm-100-disk-0'" in self.on(1, "pvesm doctor")[1], "doctor names it", 60, 1)
+        write(b)
+        write(a)
+        self.must(1, f"udevadm settle; pvesm set maps --krbd 0 && pvesm deactivate {a} && pvesm deactivate {b}")
+        self.assertEqual(self.must(1, "ls /sys/bus/rbd/devices"), "")
+
+    def test_a_mapping_waits_for_a_monitor_that_answers(self):
+        """The kernel begins with a random one."""
+        ceph.make_pools(self.lab, ["late"])
+        self.must(1, "pvesm add rbd late --pool late --monhost '10.77.1.250 10.77.1.251' --keyring /share/ceph/keyring --krbd 1 && pvesm alloc late 100 '' 4M")
+        self.addCleanup(self.must, 1, "pvesm remove late")
+        for _ in range(5):
+            self.must(1, "pvesm activate late:vm-100-disk-0 && udevadm settle && pvesm deactivate late:vm-100-disk-0")
+
     def test_a_file_system_mounted_by_the_kernel(self):
         with open(f"{self.lab.share}/ceph/keyring", encoding="utf-8") as f:
             key = f.read().split("key = ")[1].split()[0]
