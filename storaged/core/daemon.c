@@ -47,6 +47,7 @@
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
 #include "core/guest/in-use.h"
+#include "core/guest/ceph-login.h"
 #include "core/guest/definitions.h"
 #include "core/guest/follow.h"
 #include "core/guest/pauses.h"
@@ -133,6 +134,7 @@ static const Duty *const duties[] = {
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &ceph_login_duty,       /* core/guest/ceph-login.c */
         &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,      /* core/guest/definitions.c */
         &publish_running_duty,  /* core/guest/publish-running.c */

@@ -7,6 +7,7 @@
 
 #include "access/access.h"
 #include "core/config/traits.h"
+#include "core/guest/ceph-login.h"
 #include "core/guest/places.h"
 #include "core/move/driver.h"
 #include "core/move/parts.h"
@@ -584,6 +585,20 @@ static int check_place(Job *j, const Source *source, MovePlan *p, struct storage
                                  err);
 }
 
+static int check_login(Job *j, const GuestUse *use, MovePlan *p, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        bool has_domain = use->guest.owner == GUEST_LIBVIRT;
+
+        VEC_EACH (follower, &use->followers)
+                has_domain |= follower->guest.owner == GUEST_LIBVIRT;
+        if (!has_domain || job_ceph_login_check(j, p->storage, &why) >= 0)
+                return 0;
+        return move_check_memory(set_obstacle(p, OBSTACLE_UNSUPPORTED,
+                                              "change it with `pvesm set`, or choose another storage", why.text),
+                                 err);
+}
+
 /* A file keeps its name. */
 static int check_name(Job *j, const Source *source, MovePlan *p, struct storaged_error *err)
 {
@@ -616,6 +631,8 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
         /* These wait, so afterwards the facts must not be used. */
         if (r >= 0 && ret->is_possible && f.from != f.to.config && f.from->type->naming == f.to.config->type->naming)
                 r = check_place(j, source, ret, err);
+        if (r >= 0 && ret->is_possible)
+                r = check_login(j, &source->use, ret, err);
         return r < 0 || !ret->is_possible || source_is_image(source) ? r : check_name(j, source, ret, err);
 }
 

@@ -17,6 +17,7 @@
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
 #include "core/config/secret.h"
+#include "core/job/duty.h"
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
@@ -485,6 +486,8 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 log_error("%s", why.text);
                 config_read_later(e->core);
         }
+        if (e->kind == EDIT_UPDATE && e->secrets.n > 0) /* a plain cluster directory reports no changes below priv/ */
+                duties_notify(e->core, &(DutyEvent) { DUTY_ON_FILE });
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);
         conclude(j, e, true);
         if (e->kind == EDIT_REMOVE)

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A guest of a real libvirtd moves to a real Ceph cluster and back."""
 import os
+import pathlib
+import shutil
 import sys
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import CephTest
-from harness import main
+from ceph import CephTest, ceph
+from harness import main, wait_until
 from libvirtd import has_libvirt
 from libvirtguest import WithLibvirt
 
@@ -26,6 +28,38 @@ class Rbd(WithLibvirt, CephTest):
         self.domain_runs_on(volid)
         self.assertNotIn("<auth", self.stored())
         self.power_off(volid)
+
+    def test_a_target_that_libvirt_cannot_open_is_refused(self):
+        self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
+        self.add_rbd("space", "rbd", namespace="site")
+        keyring = pathlib.Path(self.tmp, "site.keyring")
+        keyring.write_text(self.new_key("site", mon="profile rbd", osd="profile rbd"))
+        with open(shutil.copy(ceph.host_conf(self.lab), self.root + "/etc/pve/ceph.conf"), "a", encoding="utf-8") as f:
+            f.write(f"[client.site]\nkeyring = {keyring}\n")
+        self.d.pvesm("add", "rbd", "near", "--username", "site")
+        self.power_off(self.boot(self.volid))
+        self.assertIn("namespace of storage 'space'", self.d.pvesm("move", self.volid, "space", check=False).err)
+        self.assertIn("a --keyring of its own", self.d.pvesm("move", self.volid, "near", check=False).err)
+        self.d.pvesm("set", "near", "--keyring", str(keyring))
+        volid = self.move(self.volid, "near", delete=1)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
+    def test_a_new_key_and_new_monitors_reach_libvirt(self):
+        caps = {"mon": "profile rbd", "osd": "profile rbd"}
+        self.add_rbd(username="web", keyring=self.new_key("web", **caps))
+        self.power_off(self.boot(self.volid))
+        volid = self.move(self.volid, "kube", delete=1)
+        secret, = pathlib.Path(self.root, "etc/libvirt/secrets").glob("*.base64")
+        self.mon("auth del", entity="client.web")
+        keyring = pathlib.Path(self.tmp, "new.keyring")
+        keyring.write_text(self.new_key("web", **caps))
+        self.d.pvesm("set", "kube", "--keyring", str(keyring))
+        wait_until(lambda: secret.read_text() in keyring.read_text(), "libvirt has the new key")
+        self.d.pvesm("set", "kube", "--monhost", "127.0.0.1:3300")
+        wait_until(lambda: "port='3300'" in self.stored(), "the definition has the new monitor")
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
 
 
 if __name__ == "__main__":

@@ -137,9 +137,20 @@ static bool add_host(xmlNode *source, char *address)
         return xml_set(host, "name", bracket ? address + 1 : address) && (!port || xml_set(host, "port", port));
 }
 
-static int set_rbd(virConnect *connection, xmlNode *source, json_object *target, struct storaged_error *err)
+int disk_xml_set_monitors(xmlNode *source, const char *monitors)
 {
         AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
+        int r = strlist_split(&hosts, monitors ?: "", "; ");
+
+        while (xml_child(source, "host"))
+                xml_remove(xml_child(source, "host"));
+        for (size_t i = 0; r >= 0 && i < hosts.n; i++)
+                r = add_host(source, hosts.items[i]) ? 0 : -ENOMEM;
+        return r;
+}
+
+static int set_rbd(virConnect *connection, xmlNode *source, json_object *target, struct storaged_error *err)
+{
         AUTO(freep) char *usage = NULL;
         AUTO_JSON *file = NULL;
         int r = qemu_file_parse(json_get_string(target, "path"), &file);
@@ -148,14 +159,11 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
         const char *volid = json_get_string(target, "to") ?: "";
         xmlNode *auth, *secret;
 
-        if (r < 0 || strlist_split(&hosts, json_get_string(options, "mon_host") ?: "", "; ") < 0 ||
+        if (r < 0 || disk_xml_set_monitors(source, json_get_string(options, "mon_host")) < 0 ||
             !xml_set(source, "protocol", "rbd") ||
             !xml_set(source, "name", str_skip(json_get_string(file, "path") ?: "", "rbd:")) ||
             (conf && !xml_set(xml_add(source, "config"), "file", conf)))
                 return -ENOMEM;
-        for (size_t i = 0; i < hosts.n; i++)
-                if (!add_host(source, hosts.items[i]))
-                        return -ENOMEM;
         if (!keyring)
                 return 0;
         auth = xml_add(source, "auth");

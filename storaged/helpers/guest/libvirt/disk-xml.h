@@ -33,5 +33,7 @@ int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *pl
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
 /* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
+/* Replaces the <host> elements. `monitors`: mon_host of QEMU's URI, or NULL. */
+int disk_xml_set_monitors(xmlNode *source, const char *monitors);
 /* Whether its write errors reach the guest, or are ignored. */
 bool disk_xml_never_pauses(const xmlNode *disk);

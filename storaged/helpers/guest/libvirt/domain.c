@@ -309,12 +309,20 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
         return is_found ? 0 : error_set(err, -ESTALE, "its definition names neither '%s' nor '%s'", from, to);
 }
 
+int domain_store(virConnect *connection, xmlDoc *doc, struct storaged_error *err)
+{
+        AUTO(freep) char *text = xml_to_text(doc);
+        AUTO(virDomainFreep) virDomain *defined = text ? virDomainDefineXML(connection, text) : NULL;
+
+        if (!text)
+                return -ENOMEM;
+        return defined ? 0 : domain_fail("store the definition", err);
+}
+
 int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err)
 {
         virConnect *connection = virDomainGetConnect(domain);
-        AUTO(virDomainFreep) virDomain *defined = NULL;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        AUTO(freep) char *text = NULL;
         /* Without SECURE, the new definition would lose the passwords of its consoles. */
         int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
 
@@ -324,9 +332,5 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         if (r < 0)
                 return r;
         /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
-        text = xml_to_text(doc);
-        if (!text)
-                return -ENOMEM;
-        defined = virDomainDefineXML(connection, text);
-        return defined ? 0 : domain_fail("store the definition", err);
+        return domain_store(connection, doc, err);
 }

@@ -26,3 +26,5 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
 int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json_object *places, json_object *disks);
 /* Replaces volumes in the persistent definition. `pairs`: [{"from", and a target of disk_xml_set_source()}]. */
 int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err);
+/* Defines a domain, or replaces its definition. */
+int domain_store(virConnect *connection, xmlDoc *doc, struct storaged_error *err);

@@ -162,7 +162,7 @@ static int check_memory(virConnect *connection, const xmlNode *root, json_object
                          available >> 20);
 }
 
-static int add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err)
+int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err)
 {
         AUTO(freep) char *text = virConnectGetCapabilities(connection);
         const char *dac = text ? strstr(text, "<model>dac</model>") : NULL;
@@ -195,5 +195,5 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         if (r < 0)
                 return r;
         *ret = json_object_new_object();
-        return add_qemu_user(connection, *ret, err);
+        return fit_add_qemu_user(connection, *ret, err);
 }

@@ -10,3 +10,5 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
  * QEMU.
  */
 int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
+/* Adds those two to `o`, if libvirt tells them. */
+int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err);

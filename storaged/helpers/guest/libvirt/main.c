@@ -9,6 +9,7 @@
 #include "base/fault.h"
 #include "base/macro.h"
 #include "helpers/guest/libvirt/block-job.h"
+#include "helpers/guest/libvirt/ceph.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/event.h"
@@ -134,6 +135,10 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
+        if (str_eq(op, "ceph-check"))
+                return ceph_check_storage(connection, args, err);
+        if (str_eq(op, "ceph-renew"))
+                return ceph_renew_storage(connection, args, ret, err);
         if (str_skip(op, "migrate-"))
                 return migrate_run(connection, str_skip(op, "migrate-"), args, ret, err);
         if (str_skip(op, "domain-"))

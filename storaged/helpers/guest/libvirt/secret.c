@@ -32,6 +32,13 @@ static int read_key(const char *keyring, const char *user, uint8_t ret[static KE
         return r < 0 ? r : -ENOKEY;
 }
 
+bool secret_has_ceph_key(virConnect *connection, const char *usage)
+{
+        AUTO(virSecretFreep) virSecret *secret = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+
+        return secret != NULL;
+}
+
 int secret_store_ceph_key(virConnect *connection, const char *usage, const char *keyring, const char *user,
                           struct storaged_error *err)
 {

@@ -2,8 +2,10 @@
 #pragma once
 #include <libvirt/libvirt.h>
 #include <libxml/tree.h>
+#include <stdbool.h>
 #include <storaged/error.h>
 
+bool secret_has_ceph_key(virConnect *connection, const char *usage);
 /* Copies the key of client.USER from a keyring file into libvirt's secret `usage`, which must need no XML escaping. */
 int secret_store_ceph_key(virConnect *connection, const char *usage, const char *keyring, const char *user,
                           struct storaged_error *err);

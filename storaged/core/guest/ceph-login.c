@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The other side of these calls is helpers/guest/libvirt/ceph.c. */
+#include "core/guest/ceph-login.h"
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "core/config/traits.h"
+#include "core/guest/agent.h"
+#include "core/guest/portable.h"
+#include "core/volume/volume.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+
+static bool has_login(const Core *c, const StorageConfig *s)
+{
+        return s && s->type && !s->broken && s->type->naming == STORAGED_NAMING_RBD &&
+               storage_config_is_enabled_on(s, c->node);
+}
+
+static int call(Job *j, const char *op, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        VolumeCall any = { .op = VOLUME_PATH, .storage = storage, .volname = "vm-100-disk-0" };
+        AUTO_JSON *answer = NULL, *args = NULL;
+        int r = job_volume(j, &any, &answer, err);
+        const char *path = json_get_string(answer, "path");
+
+        if (r < 0 || !path || path_is_local(path))
+                return r;
+        args = TEXTS("storage", storage, "path", path);
+        return args ? job_agent(j, AGENT_LIBVIRT, op, NULL, args, ret, err) : error_oom(err);
+}
+
+int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        return has_login(c, config_find(c->config, storage)) ? call(j, "ceph-check", storage, NULL, err) : 0;
+}
+
+static int renew(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO_JSON *changed = NULL;
+        int r = job_lock(j, "libvirt-define", true, LOCK_WAIT_USEC, &lock, err)
+                        ?: call(j, "ceph-renew", storage, &changed, err);
+
+        JSON_EACH (name, changed)
+                r = job_definition_publish(j, json_object_get_string(name), err) ?: r;
+        return r;
+}
+
+static int renew_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = 0;
+
+        (void) data;
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (has_login(c, c->config->storages[i]) && strlist_adds(&storages, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        VEC_EACH (id, &storages)
+                r = renew(j, *id, err) ?: r;
+        return r;
+}
+
+/* A node whose libvirt has no secrets starts no job. */
+static void on_event(Core *c, const DutyEvent *e)
+{
+        AUTO(strlist_deinit) StrList secrets = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+
+        (void) e;
+        if (str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) >= 0 && fs_list_dir(dir, &secrets) >= 0 &&
+            secrets.n > 0)
+                duty_want(c, &ceph_login_duty, 0);
+}
+
+const Duty ceph_login_duty = {
+        .name = "renew",
+        .id = "ceph-logins",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .files = DUTY_FILES("priv/ceph*"),
+        .on_event = on_event,
+        .run = renew_all,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "can't give libvirt the keys and monitors of RBD storages",
+};

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Keeps libvirt's guests able to log in to the Ceph clusters of RBD storages. */
+#include "core/job/duty.h"
+
+/* -EOPNOTSUPP: libvirt's guests on this node could not open the storage's volumes. Other types pass. */
+int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);
+/* Passes a storage's new key, user or monitors on to libvirt. */
+extern const Duty ceph_login_duty;

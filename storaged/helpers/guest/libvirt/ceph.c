@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A definition has copies of the storage's monitors and user, and a secret has a copy of its key. */
+#include "helpers/guest/libvirt/ceph.h"
+
+#include <sys/stat.h>
+
+#include "helpers/guest/libvirt/fit.h"
+#include "helpers/guest/libvirt/secret.h"
+#include "wire/qemu-args.h"
+
+static bool is_readable(const char *path, uint64_t uid, uint64_t gid)
+{
+        struct stat st;
+
+        return uid == 0 || (stat(path, &st) == 0 && (st.st_mode & (st.st_uid == uid   ? S_IRUSR
+                                                                   : st.st_gid == gid ? S_IRGRP
+                                                                                      : S_IROTH)));
+}
+
+int ceph_check_storage(virConnect *connection, json_object *args, struct storaged_error *err)
+{
+        AUTO_JSON *file = NULL, *qemu = json_object_new_object();
+        int r = qemu_file_parse(json_get_string(args, "path"), &file) ?: fit_add_qemu_user(connection, qemu, err);
+        json_object *options = json_get(file, "options");
+        const char *id = json_get_string(args, "storage"), *name = json_get_string(file, "path") ?: "";
+        const char *conf = json_get_string(options, "conf"), *user = json_get_string(options, "id");
+        uint64_t uid = json_get_uint(qemu, "uid", 0);
+
+        if (r < 0)
+                return r;
+        if (strchr(name, '/') != strrchr(name, '/'))
+                return error_set(err, -EOPNOTSUPP,
+                                 "libvirt can open images in the namespace of storage '%s' only with --krbd 1", id);
+        if (conf && !is_readable(conf, uid, json_get_uint(qemu, "gid", 0)))
+                return error_set(err, -EOPNOTSUPP,
+                                 "libvirt's QEMU may not read %s, so storage '%s' needs --monhost and --keyring "
+                                 "instead of that file",
+                                 conf, id);
+        /* libvirt names a user only together with a secret. Without one, QEMU looks for the administrator's key. */
+        if (!json_get(options, "keyring") && !json_get(options, "mon_host") && (uid != 0 || !str_eq(user, "admin")))
+                return error_set(err, -EOPNOTSUPP,
+                                 "libvirt gets the key of client.%s only if storage '%s' has a --keyring of its own "
+                                 "(without cephx: --monhost)",
+                                 user, id);
+        return 0;
+}
+
+static void describe_login(const xmlNode *source, const xmlNode *auth, StrBuf *to)
+{
+        strbuf_adds(to, xml_get(auth, "username") ?: "");
+        for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
+                strbuf_addf(to, " %s:%s", xml_get(host, "name") ?: "", xml_get(host, "port") ?: "");
+}
+
+/* 1: it has changed. `disk` may also be a <backingStore>. */
+static int renew_disk(xmlNode *disk, const char *usage, json_object *options)
+{
+        AUTO(strbuf_deinit) StrBuf before = STRBUF_INIT, after = STRBUF_INIT;
+        xmlNode *source = xml_child(disk, "source"), *auth = xml_child(source, "auth") ?: xml_child(disk, "auth");
+        const char *monitors = json_get_string(options, "mon_host");
+
+        if (!source || !str_eq(xml_get(xml_child(auth, "secret"), "usage"), usage))
+                return 0;
+        describe_login(source, auth, &before);
+        if (!xml_set(auth, "username", json_get_string(options, "id")) ||
+            (monitors && disk_xml_set_monitors(source, monitors) < 0))
+                return -ENOMEM;
+        describe_login(source, auth, &after);
+        return strbuf_error(&before) ?: strbuf_error(&after) ?: !str_eq(before.data, after.data);
+}
+
+static int renew_domain(virDomain *domain, const char *usage, json_object *options, json_object *changed,
+                        struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+        bool is_changed = false;
+
+        DISK_EACH (disk, doc)
+                for (xmlNode *layer = disk; r >= 0 && layer; layer = xml_child(layer, "backingStore")) {
+                        r = renew_disk(layer, usage, options);
+                        is_changed |= r > 0;
+                }
+        if (r < 0 || !is_changed)
+                return r == -ESRCH ? 0 : r;
+        return domain_store(virDomainGetConnect(domain), doc, err)
+                       ?: json_push(changed, json_object_new_string(virDomainGetName(domain)));
+}
+
+int ceph_renew_storage(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) virDomain **domains = NULL;
+        AUTO(freep) char *usage = NULL;
+        AUTO_JSON *file = NULL;
+        int n, r = qemu_file_parse(json_get_string(args, "path"), &file)
+                           ?: str_printf(&usage, "storaged-%s", json_get_string(args, "storage"));
+        json_object *options = json_get(file, "options");
+        const char *keyring = json_get_string(options, "keyring");
+
+        *ret = json_object_new_array();
+        if (r < 0 || !keyring || !secret_has_ceph_key(connection, usage))
+                return r;
+        r = secret_store_ceph_key(connection, usage, keyring, json_get_string(options, "id"), err);
+        if (r < 0)
+                return r;
+        n = virConnectListAllDomains(connection, &domains, VIR_CONNECT_LIST_DOMAINS_PERSISTENT);
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainFreep) virDomain *domain = domains[i];
+
+                r = renew_domain(domain, usage, options, *ret, err) ?: r;
+        }
+        return n < 0 ? domain_fail("list its guests", err) : r;
+}

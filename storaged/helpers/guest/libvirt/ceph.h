@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* How libvirt's guests reach an RBD storage. `args`: {"storage", "path": QEMU's URI of any of its volumes}. */
+#include "helpers/guest/libvirt/domain.h"
+
+/* -EOPNOTSUPP: a guest could not open its volumes. */
+int ceph_check_storage(virConnect *connection, json_object *args, struct storaged_error *err);
+/* Updates its secret, if libvirt has that, and the disks that use the secret. Answers the names of changed guests. */
+int ceph_renew_storage(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
