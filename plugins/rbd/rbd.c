@@ -357,7 +357,7 @@ static int uri(RbdStore *s, const char *name, const char *snap, char *ret, size_
         }
         n = add_pair(ret, n, size, ":id=", c->user);
         if (c->keyring)
-                n = add_pair(ret, n, size, ":keyring=", c->keyring);
+                n = add_pair(ret, n, size, c->is_key_alone ? ":keyfile=" : ":keyring=", c->keyring);
         return n + 1 < size ? 0 : error_set(err, -ENAMETOOLONG, "the path of volume %s is too long", name);
 }
 

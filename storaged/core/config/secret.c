@@ -130,6 +130,24 @@ int secret_to_text(const char *type, const char *key, const char *value, char **
         return r < 0 ? error_set_param(err, r, key, "can't read the %s: %s", key, strerror(-r)) : 0;
 }
 
+int secret_add_user(const char *type, const char *key, const char *value, const char *user, char **ret)
+{
+        const SecretKind *k = kind_find(type, key);
+        AUTO(freep) char *text = NULL;
+        char word[129], more;
+        int r;
+
+        if (!str_eq(k->suffix, ".keyring") || strchr(value, '[') || make_text(k, value, &text) < 0)
+                return 0;
+        /* The base64 form of a key begins with its type, a small number. */
+        r = sscanf(text, "%128s %c", word, &more) == 1 && str_skip(word, "A")
+                    ? str_printf(ret, "[client.%s]\n\tkey = %s\n", user ?: "admin", word)
+                    : 0;
+        explicit_bzero(text, strlen(text));
+        explicit_bzero(word, sizeof(word));
+        return r;
+}
+
 int secret_store(const Paths *p, const char *type, const char *id, const char *key, const char *value,
                  const Fence *fence, struct storaged_error *err)
 {

@@ -18,6 +18,11 @@ int secret_prepare_file(const Paths *p, const char *type, const char *id, const 
  */
 int secret_store(const Paths *p, const char *type, const char *id, const char *key, const char *value,
                  const Fence *fence, struct storaged_error *err);
+/*
+ * Makes a keyring of a bare Ceph key where QEMU and Proxmox VE expect one. Otherwise *ret stays as it is. The caller
+ * overwrites and frees it. `user` may be NULL.
+ */
+int secret_add_user(const char *type, const char *key, const char *value, const char *user, char **ret);
 /* Checks a value, and returns what secret_store() would write. The caller overwrites and frees it. */
 int secret_to_text(const char *type, const char *key, const char *value, char **ret, struct storaged_error *err);
 /* The current text of the file, for secret_restore(); NULL: there is none. The caller overwrites and frees it. */

@@ -221,7 +221,7 @@ static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
 static int store_one(Edit *e, const struct storaged_pair *secret, struct storaged_error *err)
 {
         const Paths *p = &e->core->paths;
-        char *former = NULL;
+        char *former = NULL, *keyring = NULL;
         int r = secret_save(p, e->type, e->id, secret->key, &former, err);
 
         if (r < 0)
@@ -230,8 +230,14 @@ static int store_one(Edit *e, const struct storaged_pair *secret, struct storage
                 free_wiped(former);
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
         }
-        return secret->value ? secret_store(p, e->type, e->id, secret->key, secret->value, &e->fence, err)
-                             : secret_restore(p, e->type, e->id, secret->key, NULL, &e->fence, err);
+        if (!secret->value)
+                return secret_restore(p, e->type, e->id, secret->key, NULL, &e->fence, err);
+        if (secret_add_user(e->type, secret->key, secret->value,
+                            storage_config_get(config_find(e->after, e->id), "username"), &keyring) < 0)
+                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+        r = secret_store(p, e->type, e->id, secret->key, keyring ?: secret->value, &e->fence, err);
+        free_wiped(keyring);
+        return r;
 }
 
 static int write_secrets(Core *c, void *data, struct storaged_error *err)

@@ -70,6 +70,16 @@ class Volumes(CephTest):
         self.d.settled("kube", "active")
         self.assertIn("keyring=", self.d.path(self.d.alloc("kube", vmid=100, size="4096")))
 
+    def test_qemu_connects_with_a_bare_key(self):
+        key = self.new_key("bare", mon="profile rbd", osd="profile rbd").split()[-1]
+        self.add_rbd(username="bare", keyring=key)
+        volume = self.d.alloc("kube", vmid=100, size="4096")
+        self.assertIn(":keyring=", self.d.path(volume))
+        self.inside("qemu-img", "info", self.d.path(volume))
+        with open(os.path.join(self.d.root, "etc/pve/priv/ceph/kube.keyring"), "w", encoding="utf-8") as f:
+            f.write(key + "\n")  # as 0.3.0 stored it
+        self.inside("qemu-img", "info", self.d.path(volume))
+
     def test_keyrings_copied_into_place_by_hand(self):
         """Each works, or the error names the cause and a remedy that works. What librados accepts depends on its version."""
         text = self.admin_keyring()

@@ -36,6 +36,10 @@ int ceph_check_storage(virConnect *connection, json_object *args, struct storage
                                  "libvirt's QEMU may not read %s, so storage '%s' needs --monhost and --keyring "
                                  "instead of that file",
                                  conf, id);
+        if (json_get(options, "keyfile"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt", id,
+                                 json_get_string(options, "keyfile"));
         /* libvirt names a user only together with a secret. Without one, QEMU looks for the administrator's key. */
         if (!json_get(options, "keyring") && !json_get(options, "mon_host") && (uid != 0 || !str_eq(user, "admin")))
                 return error_set(err, -EOPNOTSUPP,
