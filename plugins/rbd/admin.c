@@ -124,7 +124,7 @@ static const struct storaged_property look_params[] = {
         { 0 },
 };
 
-static const struct storaged_property flatten_params[] = {
+static const struct storaged_property volume_params[] = {
         { .name = "volume",
           .type = STORAGED_PROPERTY_STRING,
           .flags = STORAGED_PROPERTY_REQUIRED,
@@ -142,7 +142,9 @@ const struct storaged_action rbd_actions[] = {
         { "ceph-pool-set", "Change a pool", 0, set_params },
         { "ceph-pool-destroy", "Remove an unused pool", STORAGED_ACTION_TASK, destroy_params },
         { "flatten", "Copy all data into a linked clone, so that it no longer needs its template",
-          STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, flatten_params },
+          STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
+        { "volume-settings", "List the settings of an image that a copy would lack",
+          STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ, volume_params },
         CEPH_FENCING_ACTIONS,
         { 0 },
 };
@@ -229,6 +231,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
 
         if (fencing_is_action(action))
                 return rbdstore_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
+        if (self && strcmp(action, "volume-settings") == 0)
+                return rbdstore_settings(self, args, fn, userdata, err);
         if (self && strcmp(action, "flatten") == 0)
                 return rbdstore_flatten(self, args, fn, userdata, err);
         while (i < sizeof(runs) / sizeof(runs[0]) && strcmp(runs[i].name, action) != 0)

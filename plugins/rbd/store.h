@@ -69,6 +69,9 @@ int image_remove_snapshot(RbdStore *s, rbd_image_t image, const char *name, cons
 /* flatten.c: the action `flatten`; its answer is the volume's new id, without the template */
 int rbdstore_flatten(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata,
                      STORAGED_ERR);
+/* settings.c: the action `volume-settings` */
+int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata,
+                      STORAGED_ERR);
 /* list.c */
 int rbdstore_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
                   STORAGED_ERR);

@@ -4,6 +4,7 @@
  * together, and every other volume alone; templates go first, so that their clones can stay linked.
  */
 #include "core/move/parts.h"
+#include "core/storage/action.h"
 
 #include "base/fault.h"
 #include "core/guest/switch.h"
@@ -118,6 +119,22 @@ static int plan_all(Job *j, Batch *b, struct storaged_error *err)
         return 0;
 }
 
+static void warn_of_settings(Job *j, const char *volid)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const StorageConfig *s = move_find_storage(j, volid, &why);
+        const struct storaged_pair volume = { "volume", strchr(volid, ':') + 1 };
+        AUTO_JSON *answer = NULL;
+
+        if (!s || !type_find_action(s->type, "volume-settings"))
+                return;
+        if (job_act_here(j, &(ActionCall) { s->type->name, "volume-settings", s->id, &volume, 1 }, &answer, &why) < 0)
+                job_log(j, "warning: %s", why.text);
+        else if (json_get_string(answer, "settings"))
+                job_log(j, "warning: these settings do not go along; set them on the new volume: %s",
+                        json_get_string(answer, "settings"));
+}
+
 /* --- one move */
 
 static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
@@ -127,6 +144,8 @@ static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         if (r >= 0)
                 job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
                         m->method == METHOD_MIRROR ? " while its guest runs" : "");
+        if (r >= 0)
+                warn_of_settings(j, d->from);
         if (r >= 0 && d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
         if (r >= 0 && d->source.use.guest.owner == GUEST_LIBVIRT && str_eq(d->source.stat.format, "qcow2") &&

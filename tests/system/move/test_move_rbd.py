@@ -32,6 +32,18 @@ class Pools(Moving, CephTest):
             self.has_states(volume, states)
         self.assertEqual(self.marks(), {})
 
+    def test_settings_that_stay_behind_are_named(self):
+        pool = self.add_rbd("mirrored")
+        volume = self.d.alloc("mirrored", 900, size="4M")
+        self.python("""
+ctx = io(sys.argv[1])
+rbd.RBD().mirror_mode_set(ctx, rbd.RBD_MIRROR_MODE_IMAGE)
+with rbd.Image(ctx, 'vm-900-disk-0') as image:
+    image.mirror_image_enable(rbd.RBD_MIRROR_IMAGE_MODE_SNAPSHOT)
+    image.metadata_set('conf_rbd_qos_iops_limit', '500')
+""", pool)
+        self.assertIn("mirroring to another Ceph cluster, rbd_qos_iops_limit=500", self.d.pvesm("move", volume, "files").out)
+
     def test_ceph_copies_a_full_image_itself(self):
         volume = self.d.alloc("one", 500, size="64M")
         self.write(volume, 512, 63 * MiB)

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What an administrator has set on one image with Ceph's tools. A copy has the settings of its own pool instead. */
+#include <errno.h>
+
+#include "rbd/store.h"
+#include "wire/json.h"
+
+#define OVERRIDE "conf_" /* `rbd config image set` stores its options as metadata with this prefix */
+#define TEXT_MAX 16384
+
+static int list_settings(rbd_image_t image, StrBuf *to)
+{
+        char keys[TEXT_MAX] = "", values[TEXT_MAX] = "";
+        size_t n_keys = sizeof(keys), n_values = sizeof(values);
+        rbd_mirror_image_info_t mirror = { 0 };
+        const char *value = values;
+        int r = rbd_mirror_image_get_info(image, &mirror, sizeof(mirror));
+
+        if (r < 0)
+                return r;
+        if (mirror.state == RBD_MIRROR_IMAGE_ENABLED)
+                strbuf_adds(to, "mirroring to another Ceph cluster");
+        (void) rbd_mirror_image_get_info_cleanup(&mirror);
+        r = rbd_metadata_list(image, OVERRIDE, 64, keys, &n_keys, values, &n_values);
+        for (const char *key = keys; r >= 0 && key < keys + n_keys && str_skip(key, OVERRIDE); key += strlen(key) + 1) {
+                strbuf_addf(to, "%s%s=%s", to->len ? ", " : "", key + strlen(OVERRIDE), value);
+                value += strlen(value) + 1;
+        }
+        return r < 0 ? r : strbuf_error(to);
+}
+
+int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata,
+                      STORAGED_ERR)
+{
+        const struct storaged_host *host = s->cluster.host;
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        AUTO(image_closep) rbd_image_t image = NULL;
+        AUTO(strbuf_deinit) StrBuf found = STRBUF_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        const char *text;
+        int r = host->parse_volname(host->handle, storaged_config_get(args, "volume"), &vol, err);
+
+        if (r < 0)
+                return r;
+        STORE_WATCH(s, "read the settings of '%s'", vol.name);
+        r = store_open(s, err) ?: image_open(s, vol.name, NULL, IMAGE_READ, &image, err);
+        if (r < 0)
+                return r;
+        r = list_settings(image, &found) ?: json_add_text(answer, "settings", found.data);
+        text = r < 0 ? NULL : json_object_to_json_string(answer);
+        return text ? fn(userdata, text, strlen(text))
+                    : image_fail(s, r ?: -ENOMEM, "read the settings of", vol.name, err);
+}
