@@ -300,11 +300,16 @@ char *volid_of_snapshot(const char *volid, const char *snapshot)
         return file;
 }
 
+bool volid_is_overlay(const char *volid)
+{
+        const char *suffix = strchr(volid, '/') ? strrchr(volid_get_file_name(volid), '.') : NULL;
+
+        return suffix && !format_from_string(suffix + 1);
+}
+
 bool need_may_be_overlay(const Need *n)
 {
-        const char *suffix = n->volid && strchr(n->volid, '/') ? strrchr(volid_get_file_name(n->volid), '.') : NULL;
-
-        return need_is_unshared(n) && (!n->volid || (suffix && !format_from_string(suffix + 1)));
+        return need_is_unshared(n) && (!n->volid || volid_is_overlay(n->volid));
 }
 
 bool file_has_same_stem(const char *overlay, const char *base)
@@ -347,12 +352,24 @@ static bool is_in_top_layer(const Guest *g, const Need *n)
         return n->is_drive || n->role == NEED_DATA_FILE;
 }
 
+/* Whether the lease of a lower layer stands for this one. After `virsh blockpull` there is none. */
+static bool has_leased_base(const Guest *g, const Need *n)
+{
+        for (const Need *below = n + 1; volid_is_overlay(n->volid) && below < g->needs.items + g->needs.n; below++)
+                if (below->role == NEED_BACKING && is_effective(g, below) && str_eq(below->slot, n->slot) &&
+                    file_has_same_stem(n->volid, below->volid) && !str_eq(n->volid, below->volid))
+                        return true;
+        return false;
+}
+
 enum need_lease need_get_lease(const Guest *g, const Need *n)
 {
         const Need *drive = n->is_drive ? n : guest_find_slot(g, n) ?: n;
 
         if (!n->volid || !is_effective(g, n) || drive->is_cdrom || drive->is_shareable)
                 return NEED_LEASE_NONE;
+        if (has_leased_base(g, n))
+                return NEED_LEASE_KEEP;
         if (is_in_top_layer(g, n))
                 return drive->is_readonly ? NEED_LEASE_READ : NEED_LEASE_TAKE;
         if (drive->is_readonly || str_skip(volid_get_file_name(n->volid), "base-"))

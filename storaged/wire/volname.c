@@ -139,6 +139,20 @@ int volname_parse(enum storaged_naming naming, const char *volname, struct stora
         return 0;
 }
 
+int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
+                         struct storaged_error *err)
+{
+        const char *extension = strrchr(volname, '.');
+        AUTO(freep) char *as_raw = NULL;
+
+        if (naming != STORAGED_NAMING_FILE || !is_digit(volname[0]) || !extension || !extension[1] ||
+            strchr(extension, '/') || format_from_string(extension + 1) || str_printf(&as_raw, "%s.raw", volname) < 0 ||
+            volname_parse(naming, as_raw, ret, NULL) < 0)
+                return volname_parse(naming, volname, ret, err);
+        *strrchr(ret->volname, '.') = *strrchr(ret->name, '.') = '\0';
+        return VOLNAME_E_OVERLAY;
+}
+
 /* The number in PREFIX-<vmid>-disk-<n>[.ext]; -1 for other names. */
 static int disk_number(const char *name, const char *owner)
 {

@@ -33,6 +33,13 @@ int volid_canonical(const char *volid, char **ret);
 /* Whether both are ids of one volume. False if one is NULL or not an id. */
 bool volid_is_same(const char *a, const char *b);
 
+enum { VOLNAME_E_OVERLAY = 1 };
+/*
+ * As volname_parse(), for leases. It also accepts a file in a guest's directory whose extension is no format, as in
+ * libvirt's overlays: VOLNAME_E_OVERLAY. Such a file can have a lease, but is no volume otherwise.
+ */
+int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
+                         struct storaged_error *err);
 /* Parses a volume name by the rules of a naming scheme. -EINVAL with the reason in `err`. */
 int volname_parse(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                   struct storaged_error *err);

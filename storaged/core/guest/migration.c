@@ -111,8 +111,12 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
         const NodeCall call = { .node = c->target,
                                 .method = "GET",
                                 .path = { "storage", c->storage, "content", c->volid } };
+        const NodeCall for_overlay = {
+                c->target, "GET", { "storage", c->storage, "holders" }, { { "volume", c->volid } }
+        };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_node_call(j, &call, NULL, &why);
+        int r = job_node_call(j, need_may_be_overlay(c->disk) && volid_is_overlay(c->volid) ? &for_overlay : &call,
+                              NULL, &why);
 
         return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
 }

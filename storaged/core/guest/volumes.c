@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
+#include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/volume/state.h"
@@ -41,11 +42,23 @@ static bool is_inactive_base(const Guest *g, const Need *n)
                access(n->path, F_OK) < 0;
 }
 
+/* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
+static bool can_have_lease(Core *c, const char *volid, enum need_lease lease)
+{
+        struct storaged_volname name;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+        int r = s && s->type ? volname_parse_leased(s->type->naming, volname, &name, NULL) : -ENOENT;
+
+        return r == 0 || (r == VOLNAME_E_OVERLAY && lease != NEED_LEASE_READ && s->is_shared &&
+                          core_find_usable(c, storage, NULL));
+}
+
 static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes *all, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) char *volid = lease == NEED_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
-        AUTO_JSON *info = NULL;
         GuestVolume *v;
 
         if (!volid)
@@ -55,8 +68,7 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
                 v->lease = MAX(v->lease, lease);
                 return 0;
         }
-        /* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
-        if (volume_info(job_get_core(j), volid, &info, &ignored) < 0)
+        if (!can_have_lease(job_get_core(j), volid, lease))
                 return 0;
         if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
                 return error_oom(err);

@@ -75,7 +75,8 @@ struct VolumeJob {
         json_object *args;
         char *volid;
         bool is_sync;
-        bool is_disk; /* guests write to it */
+        bool is_disk;    /* guests write to it */
+        bool is_overlay; /* it has only a lease: volname_parse_leased() */
         VolumeAccess access;
         VolumeRecords *records; /* as read under the lock */
         reply_fn fn;            /* NULL once answered */

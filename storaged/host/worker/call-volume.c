@@ -171,10 +171,18 @@ static int holder_row(void *userdata, const struct storaged_holder *h)
         return strbuf_error(b);
 }
 
+static int get_leased(Call *c, struct storaged_volname *ret)
+{
+        const char *volname = NULL;
+
+        return args_string(c->args, "volume", &volname, c->err)
+                       ?: volname_parse_leased(c->ops->naming, volname, ret, c->err);
+}
+
 int call_holders(Call *c)
 {
         struct storaged_volname vol;
-        int r = call_volume(c, &vol);
+        int r = get_leased(c, &vol);
 
         if (r < 0)
                 return r;
@@ -189,7 +197,7 @@ int call_fence(Call *c)
         struct storaged_volname vol;
         json_object *client = json_get(c->args, "client");
         const char *node = json_get_string(c->args, "node");
-        int r = call_volume(c, &vol);
+        int r = get_leased(c, &vol);
 
         if (r >= 0 && (!node || !*node))
                 r = error_set(c->err, -EINVAL, "fence: a node is required");

@@ -187,6 +187,25 @@ class Libvirt(ClusterTest):
         wait_until(lambda: self.volid in (records / "running/n1.json").read_text(), "its use is published")
         self.assertIn("runs on an overlay", self.virsh(n2, "create", self.variant(n2, "other", path), check=False).err)
 
+    def test_an_overlay_that_was_pulled_has_its_own_lease(self):
+        n1, n2 = self.nodes
+        base, path = self.volid, n1.d.path(self.volid)
+        self.virsh(n1, "create", self.domain, "--paused")
+        self.virsh(n1, "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        self.virsh(n1, "blockpull", "web", "vda", "--wait")
+        wait_until(lambda: not self.held(), "the base is released")
+        n2.d.pvesm("free", base)
+        self.volid = base.replace(".raw", ".nightly")
+        again = self.variant(n2, "web", path.replace(".raw", ".nightly"), ("'raw'", "'qcow2'"))
+        self.assertIn("is active on node 'n1'", self.virsh(n2, "create", again, check=False).err)
+        n1.d.pvesm("migrate", "check", "web", "--target", "n2")
+        self.migrate(n1, n2, self.tmp + "/memory")
+        self.wait_held(("n2", 1))
+        self.virsh(n2, "destroy", "web")
+        self.wait_held()
+        for verb in "activate", "deactivate", "holders":
+            self.assertIn("invalid volume name", n1.d.pvesm(verb, base + "w", check=False).err)
+
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)
