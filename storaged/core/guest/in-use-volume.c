@@ -274,19 +274,19 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
 
 /* --- leases */
 
-/* A file is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
+/* A disk is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
 static int check_backing(Job *j, const Checked *g, const Inventory *there, const StrList *nodes,
                          struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory defined = { 0 };
-        int r = there->guests.n > 0 && strchr(g->volid, '/') ? job_add_published_guests(j, nodes, &defined, err) : 0;
+        int r = there->guests.n > 0 ? job_add_published_guests(j, nodes, &defined, err) : 0;
 
         INVENTORY_EACH (guest, there) {
                 const Guest *definition = guest->uuid ? inventory_find_named(&defined, guest->uuid) : NULL;
                 const Need *open = guest_find_need(guest, g->volid),
                            *n = definition ? guest_find_need(definition, g->volid) : open;
 
-                if (r >= 0 && strchr(g->volid, '/') && open && open->is_attached && n && n->role == NEED_BACKING)
+                if (r >= 0 && g->request->is_disk && open && open->is_attached && n && n->role == NEED_BACKING)
                         return error_set(
                                 err, -EBUSY,
                                 "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
@@ -304,11 +304,16 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         const VolumeRecords *records = g->request->records;
         InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
         const Core *c = job_get_core(j);
-        int r = job_managed_get(j, g->request->storage, err);
+        int r;
 
-        if (r != 0 || !volume_is_free(records) || records->is_shared_disk)
-                return r < 0 ? r : 0;
-        r = job_inventory_of_configs(j, g->volid, &confs, err) ?: job_running_find_nodes(j, g->volid, &nodes, err);
+        if (!volume_is_free(records) || records->is_shared_disk)
+                return 0;
+        /* On a managed storage, each running guest with a <vmid>.conf has its leases. */
+        r = job_managed_get(j, g->request->storage, err);
+        if (r == 0)
+                r = job_inventory_of_configs(j, g->volid, &confs, err);
+        if (r >= 0)
+                r = job_running_find_nodes(j, g->volid, &nodes, err);
         INVENTORY_EACH (guest, &confs) {
                 const Need *n = guest_find_need(guest, g->volid);
 

@@ -6,12 +6,26 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/definitions.h"
+#include "core/job/record.h"
 #include "core/job/thread.h"
 #include "core/nodes/running.h"
 #include "core/volume/held.h"
 #include "core/volume/state.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
+
+#define EMPTY_OVERLAY_BYTES (256 << 10) /* four clusters: the header, and the tables that each image has */
+
+typedef struct Start {
+        const Guest *guest;
+        bool is_arriving;
+        Inventory defined; /* on the other nodes */
+} Start;
+
+static void start_deinit(Start *s)
+{
+        inventory_deinit(&s->defined);
+}
 
 /* --- after a mistake in storage.cfg, or a change of `nodes` */
 
@@ -66,57 +80,126 @@ static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
 
 /* --- by the definitions that other nodes have published */
 
-static int is_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
+/* Two files that are the same drive of one guest, in our definition and in that of another node. */
+typedef struct Versions {
+        const char *ours, *theirs;
+        bool is_ours_above;  /* ours is an overlay of theirs */
+        bool is_theirs_last; /* their definition has changed last; a device has no time of its own */
+} Versions;
+
+static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
-        const char *const *paths = data;
-        struct stat overlay, base;
+        const Versions *v = data;
+        struct stat ours, theirs;
 
         (void) is_ending, (void) err;
-        return stat(paths[0], &overlay) == 0 &&
-               (stat(paths[1], &base) < 0 || !S_ISREG(base.st_mode) || overlay.st_mtim.tv_sec > base.st_mtim.tv_sec ||
-                (overlay.st_mtim.tv_sec == base.st_mtim.tv_sec && overlay.st_mtim.tv_nsec > base.st_mtim.tv_nsec));
+        if (stat(v->ours, &ours) < 0 || !S_ISREG(ours.st_mode))
+                return !v->is_ours_above && stat(v->theirs, &theirs) == 0;
+        /* QEMU flushes the base after it has made the overlay. One without data hides nothing. */
+        if (v->is_ours_above && ours.st_size <= EMPTY_OVERLAY_BYTES)
+                return 0;
+        if (stat(v->theirs, &theirs) < 0 || !S_ISREG(theirs.st_mode))
+                return v->is_theirs_last;
+        return theirs.st_mtim.tv_sec > ours.st_mtim.tv_sec ||
+               (theirs.st_mtim.tv_sec == ours.st_mtim.tv_sec && theirs.st_mtim.tv_nsec > ours.st_mtim.tv_nsec);
 }
 
-/* An external snapshot changes the definition only on the node that takes it. Merging leaves the overlay behind. */
-static int check_outdated(Job *j, const Need *disk, const Guest *other, const Need *theirs, struct storaged_error *err)
+static bool has_layer(const Guest *g, const Need *layer)
 {
-        const Need *overlay = theirs->role == NEED_BACKING ? guest_find_slot(other, theirs) : NULL;
-        int r = overlay && overlay->path && disk->volid
-                        ? job_thread(j, "looking for an overlay", is_newer,
-                                     (const char *[]) { overlay->path, disk->path }, err)
-                        : 0;
-
-        return r <= 0 ? r
-                      : error_set(err, -EBUSY,
-                                  "on node '%s' its disk is %s, an overlay of %s with newer data: copy the definition "
-                                  "from "
-                                  "there, or remove that overlay",
-                                  other->node, overlay->path, disk->path);
+        GUEST_EACH_NEED (n, g)
+                if (n->role == NEED_BACKING && need_is_current(n) && str_eq(n->path, layer->path))
+                        return layer->volid;
+        return false;
 }
 
-static int check_disks(Job *j, const Guest *g, const StrList *nodes, struct storaged_error *err)
+/*
+ * An external snapshot, and later its commit or pull, change the definition only on the node where they run. The file
+ * that the guest has left stays, so an older definition still finds it.
+ */
+static int check_outdated(Job *j, const Guest *g, const Need *disk, const Guest *other, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(inventory_deinit) Inventory others = { 0 };
+        const Need *theirs = guest_find_slot(other, disk);
+        AUTO_JSON *last = NULL;
+        Versions v = { disk->path };
+        int r;
+
+        if (!theirs || !theirs->path || str_eq(theirs->path, disk->path))
+                return 0;
+        v.theirs = theirs->path;
+        v.is_ours_above = has_layer(g, theirs);
+        if (!v.is_ours_above && !has_layer(other, disk) && !file_has_same_stem(theirs->volid, disk->volid))
+                return 0;
+        if (v.is_ours_above && job_record_read(j, RECORD_DOMAIN, g->uuid, &last, &ignored) >= 0)
+                v.is_theirs_last = str_eq(json_get_string(last, "node"), other->node);
+        r = job_thread(j, "comparing two disks", is_theirs_newer, &v, err);
+        return r <= 0 ? r
+                      : error_set(err, -EBUSY,
+                                  "on node '%s' its disk is %s, with newer data than %s: copy the definition from "
+                                  "there. If this one is right, correct or remove the other",
+                                  other->node, v.theirs, v.ours);
+}
+
+static int check_disks(Job *j, const Start *s, struct storaged_error *err)
+{
+        const Guest *g = s->guest;
         int r = 0;
 
-        (void) job_add_published_guests(j, nodes, &others, &ignored);
         GUEST_EACH_NEED (disk, g) {
                 if (r < 0 || !need_is_drive(disk) || !need_is_unshared(disk) || !disk->path)
                         continue;
                 r = check_stray(j, disk, err);
-                INVENTORY_EACH (other, &others)
-                        GUEST_EACH_NEED (theirs, other)
-                                if (r >= 0 && str_eq(other->uuid, g->uuid) && str_eq(theirs->path, disk->path))
-                                        r = check_outdated(j, disk, other, theirs, err);
+                INVENTORY_EACH (other, &s->defined)
+                        if (r >= 0 && !s->is_arriving && str_eq(other->uuid, g->uuid))
+                                r = check_outdated(j, g, disk, other, err);
         }
         return r;
 }
 
 /* --- by what runs on other nodes */
 
+/* A process does not show <shareable/>. Its definition does, and so does a lease that storaged has tied to it. */
+static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords *v)
+{
+        if (!volume_is_held_by(v, other->node))
+                return false;
+        INVENTORY_EACH (g, &s->defined) {
+                const Need *n = str_eq(g->uuid, other->uuid) && str_eq(g->node, other->node)
+                                        ? guest_find_need(g, v->volid)
+                                        : NULL;
+
+                if (n)
+                        return !n->is_shareable;
+        }
+        return other->vmid > 0 || !other->uuid || volume_get_activator(v) == other->pid;
+}
+
+static int judge_rival(const Start *s, const Need *ours, const Guest *other, const VolumeRecords *v,
+                       struct storaged_error *err)
+{
+        const Need *theirs = guest_find_need(other, ours->volid);
+        const bool is_same = str_eq(other->uuid, s->guest->uuid);
+
+        if (!theirs || (is_same && s->is_arriving))
+                return 0;
+        /* Clones share a device without a lease, so none stands for their overlays. */
+        if (is_same && theirs->is_attached && ours->role == NEED_BACKING && path_is_device(ours->path ?: ""))
+                return error_set(err, -EBUSY, "it already runs on node '%s'", other->node);
+        if (!theirs->is_written)
+                return 0;
+        if (!ours->is_shareable)
+                return error_set(err, -EBUSY, "guest %s on node '%s' is writing to volume '%s': stop that guest first",
+                                 other->id, other->node, ours->volid);
+        if (claims_alone(s, other, v))
+                return error_set(err, -EBUSY,
+                                 "guest %s on node '%s' is writing to volume '%s', and does not share it. If both "
+                                 "guests coordinate their writes, run `pvesm shared-volume add %s`",
+                                 other->id, other->node, ours->volid, ours->volid);
+        return 0;
+}
+
 /* Such a file gets no lease. The other way round, its activation is refused (core/guest/in-use-volume.c). */
-static int check_running(Job *j, const Need *ours, const char *uuid, struct storaged_error *err)
+static int check_running(Job *j, const Start *s, const Need *ours, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -125,33 +208,34 @@ static int check_running(Job *j, const Need *ours, const char *uuid, struct stor
 
         if (job_read_records(j, ours->volid, &v, &ignored) < 0 || v->is_shared_disk)
                 return job_check_stop(j, err);
-        (void) job_running_find_nodes(j, ours->volid, &nodes, &ignored);
+        if (!ours->is_shareable)
+                (void) job_running_find_nodes(j, ours->volid, &nodes, &ignored);
         if (volume_get_place(v, job_get_core(j)->node) == HELD_ELSEWHERE &&
             strlist_adds(&nodes, volume_get_holder(v)) < 0)
                 return error_oom(err);
         VEC_EACH (node, &nodes)
                 (void) job_inventory(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = ours->volid, .node = *node },
                                      &there, &ignored);
-        INVENTORY_EACH (other, &there) {
-                const Need *theirs = guest_find_need(other, ours->volid);
-
-                if (theirs && theirs->is_written && !str_eq(other->uuid, uuid))
-                        return error_set(err, -EBUSY,
-                                         "guest %s on node '%s' is writing to volume '%s': stop that guest first",
-                                         other->id, other->node, ours->volid);
-        }
+        INVENTORY_EACH (other, &there)
+                if (judge_rival(s, ours, other, v, err) < 0)
+                        return -EBUSY;
         return job_check_stop(j, err);
 }
 
-static bool may_conflict(const Need *n)
+static bool may_conflict(const Guest *g, const Need *n)
 {
-        return n->volid && need_is_current(n) && !str_skip(volid_get_file_name(n->volid), "base-") &&
-               (n->role == NEED_BACKING || n->role == NEED_ARGUMENT);
+        if (!n->volid || !need_is_current(n) || str_skip(volid_get_file_name(n->volid), "base-"))
+                return false;
+        if (n->is_drive)
+                return !n->is_readonly && !n->is_cdrom && need_get_lease(g, n) != NEED_LEASE_TAKE;
+        return n->role == NEED_BACKING || n->role == NEED_ARGUMENT;
 }
 
 int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(start_deinit) Start s = { g, is_arriving };
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
@@ -159,9 +243,12 @@ int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_e
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
                         return error_oom(err);
-        r = nodes.n > 0 && g->needs.n > 0 ? check_disks(j, g, &nodes, err) : 0;
+        if (nodes.n == 0 || g->needs.n == 0)
+                return 0;
+        (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
+        r = check_disks(j, &s, err);
         GUEST_EACH_NEED (ours, g)
-                if (r >= 0 && nodes.n > 0 && may_conflict(ours))
-                        r = check_running(j, ours, is_arriving ? g->uuid : "", err);
+                if (r >= 0 && may_conflict(g, ours))
+                        r = check_running(j, &s, ours, err);
         return r;
 }

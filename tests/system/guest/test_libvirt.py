@@ -186,6 +186,42 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "start", "web")
         wait_until(lambda: self.volid in (records / "running/n1.json").read_text(), "its use is published")
         self.assertIn("runs on an overlay", self.virsh(n2, "create", self.variant(n2, "other", path), check=False).err)
+        (records / "managed").mkdir(exist_ok=True)
+        (records / "managed/pool").touch()
+        self.assertIn("runs on an overlay", n2.d.pvesm("activate", self.volid, check=False).err)
+
+    def test_a_definition_from_before_a_merge_is_outdated(self):
+        n1, n2 = self.nodes
+        path, stale = n1.d.path(self.volid), pathlib.Path(self.tmp, "stale.xml")
+        record = pathlib.Path(self.shared, "priv/storaged/definitions/n1.json")
+        write = "qemu-monitor-command", "web", "--hmp", 'qemu-io -d virtio-disk0/virtio-backend "write -q -f 0 1M"'
+        self.virsh(n1, "define", self.domain)
+        for name, merge, refused in ("a", ("blockcommit", "--active", "--pivot"), str(stale)), ("b", ("blockpull", "--wait"), self.domain):
+            self.virsh(n1, "start", "web", "--paused")
+            self.virsh(n1, "snapshot-create-as", "web", name, "--disk-only", "--no-metadata")
+            self.virsh(n1, *write)
+            stale.write_text(self.virsh(n1, "dumpxml", "web", "--inactive").out)
+            wait_until(lambda: record.exists() and "backing" in record.read_text(), "the overlay is published")
+            self.virsh(n1, merge[0], "web", "vda", *merge[1:])
+            self.virsh(n1, *write)
+            self.virsh(n1, "destroy", "web")
+            wait_until(lambda: "backing" not in record.read_text(), "the merge is published")
+            self.assertIn("with newer data", self.virsh(n2, "create", refused, check=False).err, merge)
+        self.virsh(n2, "create", self.variant(n2, "web", path.replace(".raw", ".b"), ("'raw'", "'qcow2'")))
+
+    def test_a_disk_is_shareable_only_if_both_guests_say_so(self):
+        n1, n2 = self.nodes
+        path, shareable = n1.d.path(self.volid), ("</disk>", "<shareable/></disk>")
+        records = pathlib.Path(self.shared, "priv/storaged")
+        self.virsh(n1, "create", self.variant(n1, "web", path), "--paused")
+        wait_until(lambda: any("followed" in f.read_text() for f in records.glob("leases/pool/*.raw")), "the lease is tied to QEMU")
+        self.assertIn("does not share it", self.virsh(n2, "create", self.variant(n2, "other", path, shareable), check=False).err)
+        self.virsh(n1, "destroy", "web")
+        self.virsh(n2, "create", self.variant(n2, "other", path, shareable), "--paused")
+        wait_until(lambda: self.volid in (records / "running/n2.json").read_text(), "its use is published")
+        self.assertIn("in use by guest other", self.virsh(n1, "create", self.domain, check=False).err)
+        n2.d.pvesm("activate", self.volid)
+        self.virsh(n1, "create", self.variant(n1, "web", path, shareable), "--paused")
 
     def test_an_overlay_that_was_pulled_has_its_own_lease(self):
         n1, n2 = self.nodes
