@@ -241,3 +241,22 @@ int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
         }
         return r;
 }
+
+bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO(inventory_deinit) Inventory all = { 0 };
+
+        (void) job_record_list(j, RECORD_DEFINITIONS, &records, &ignored);
+        VEC_EACH (record, &records)
+                (void) inventory_add_json(&all, json_get(record->data, "guests"));
+        INVENTORY_EACH (other, &all) {
+                const Need *n = guest_find_need(other, layer->volid);
+                const Need *overlay = n && n->role == NEED_BACKING ? guest_find_slot(other, n) : NULL;
+
+                if (overlay && !str_eq(other->uuid, g->uuid) && !guest_find_drive(g, overlay->path))
+                        return true;
+        }
+        return false;
+}

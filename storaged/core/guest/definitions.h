@@ -18,3 +18,5 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
 /* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);
+/* Whether another guest is defined, on any node, with an overlay of its own on this layer of `g`. */
+bool job_has_other_clone(Job *j, const Guest *g, const Need *layer);

@@ -66,6 +66,19 @@ int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_e
         return job_lock(j, name, true, LOCK_WAIT_USEC, ret, err);
 }
 
+/* Changes only the lease. With a `pid`, it is tied to that process or untied from it; with 0, taken or released. */
+static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("follow", "1");
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { op, storage, .args = args, .is_part = true };
+        int r = json_add_int(args, "pid", pid) >= 0 ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
+
+        if (r >= 0 && op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
+                return job_lapse_drop(j, volid, err);
+        return r < 0 ? r : job_volume(j, &call, NULL, err);
+}
+
 /* --- one guest */
 
 /* Activates or deactivates the volume, unless that is done or a move is in charge of it. */
@@ -100,27 +113,30 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
 static bool tie_to_process(Job *j, const Followed *f, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = TEXTS("follow", "1");
-        char storage[STORAGE_ID_MAX];
-        VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args, .is_part = true };
         GuestVolumeState state;
 
         if (job_guest_volume_state(j, volid, &state, &ignored) < 0)
                 return false;
         if (!state.is_contested || !state.is_held || state.is_followed)
                 return true;
-        return !state.is_migrating && !state.is_moving && json_add_int(args, "pid", f->pid) >= 0 &&
-               volid_split(volid, storage, &call.volname, &ignored) >= 0 && job_volume(j, &call, NULL, &ignored) >= 0;
+        return !state.is_migrating && !state.is_moving &&
+               follow_volume(j, VOLUME_ACTIVATE, volid, f->pid, &ignored) >= 0;
 }
 
-/* A device stays active: whoever plugs it in again expects it to exist. */
 static bool is_unplugged(const GuestVolume *old, const Guest *g, const GuestVolumes *now)
 {
         GUEST_EACH_NEED (n, g)
                 if (str_eq(n->path, old->path))
                         return false;
-        return old->lease == NEED_LEASE_TAKE && !guest_volumes_find(now, old->volid) &&
-               !path_is_device(old->path ?: "");
+        return old->lease == NEED_LEASE_TAKE && !guest_volumes_find(now, old->volid);
+}
+
+/* Whoever plugs a device in again expects it to exist. So it stays active, until another node asks for it. */
+static int release(Job *j, const Followed *f, const Guest *g, const GuestVolume *v, struct storaged_error *err)
+{
+        if (path_is_device(v->path ?: ""))
+                return follow_volume(j, VOLUME_DEACTIVATE, v->volid, f->pid, err);
+        return settle(j, f, g, v->volid, VOLUME_DEACTIVATE, err);
 }
 
 static int read_status(Job *j, const char *name, Guest *ret, struct storaged_error *err)
@@ -167,7 +183,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
                         r = DUTY_E_AGAIN;
         /* Not repeated: by then the lease may be that of another guest. */
         VEC_EACH (v, &f->volumes)
-                if (is_unplugged(v, &g, &now) && settle(j, f, &g, v->volid, VOLUME_DEACTIVATE, &why) < 0)
+                if (is_unplugged(v, &g, &now) && release(j, f, &g, v, &why) < 0)
                         log_info("guest %s: volume '%s' stays active: %s", f->name, v->volid, why.text);
         guest_volumes_deinit(&f->volumes);
         f->volumes = now;
@@ -286,18 +302,6 @@ const Duty follow_duty = {
 
 /* --- guests without a hook */
 
-static int follow_volume(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
-{
-        AUTO_JSON *args = TEXTS("follow", "1");
-        char storage[STORAGE_ID_MAX];
-        VolumeCall call = { op, storage, .args = args, .is_part = true };
-        int r = args ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
-
-        if (r >= 0 && op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
-                return job_lapse_drop(j, volid, err);
-        return r < 0 ? r : job_volume(j, &call, NULL, err);
-}
-
 /* 1 or 0. On a storage that is not managed, Proxmox VE would migrate the guest without its lease. */
 static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct storaged_error *err)
 {
@@ -333,7 +337,7 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
                 n_lacking += r > 0;
                 if (r <= 0 || !may_take)
                         continue;
-                if (follow_volume(j, VOLUME_ACTIVATE, volid, &why) < 0)
+                if (follow_volume(j, VOLUME_ACTIVATE, volid, 0, &why) < 0)
                         log_info("guest %s: can't take its lease yet: %s", g->id, why.text);
                 else if (!strlist_has(followed, volid) && strlist_adds(followed, volid) < 0)
                         r = error_oom(err);
@@ -380,7 +384,7 @@ int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrLi
 
                 if (is_kept && strlist_adds(ret_kept, volid) < 0)
                         return error_oom(err);
-                if (!is_kept && follow_volume(j, VOLUME_DEACTIVATE, volid, &why) < 0)
+                if (!is_kept && follow_volume(j, VOLUME_DEACTIVATE, volid, 0, &why) < 0)
                         log_info("volume '%s' keeps its lease: %s", volid, why.text);
         }
         return job_check_stop(j, err);

@@ -8,7 +8,9 @@
 #include "base/clock.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
+#include "core/guest/definitions.h"
 #include "core/guest/places.h"
+#include "core/nodes/running.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
@@ -40,6 +42,19 @@ static bool is_inactive_base(const Guest *g, const Need *n)
 
         return n->role == NEED_BACKING && drive && need_may_be_overlay(drive) && path_is_device(n->path ?: "") &&
                access(n->path, F_OK) < 0;
+}
+
+/* Clones only read such a device, on any number of nodes. A guest on its own snapshot will merge into it. */
+static bool is_golden_image(Job *j, const Guest *g, const Need *n)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (job_read_lease(j, n->volid, &v, &ignored) < 0 || v->is_local || !volume_is_free(v))
+                return false;
+        (void) job_running_find_nodes(j, n->volid, &nodes, &ignored);
+        return nodes.n > 0 || job_has_other_clone(j, g, n);
 }
 
 /* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
@@ -74,6 +89,7 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
                 return error_oom(err);
         v = &all->items[all->n - 1];
         v->volid = TAKE(volid);
+        v->is_backing = n->role == NEED_BACKING;
         return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;
 }
 
@@ -85,7 +101,7 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
                 enum need_lease lease = need_get_lease(g, n);
 
                 if (lease == NEED_LEASE_KEEP && is_inactive_base(g, n))
-                        lease = NEED_LEASE_TAKE;
+                        lease = is_golden_image(j, g, n) ? NEED_LEASE_READ : NEED_LEASE_TAKE;
                 if (r >= 0 && lease != NEED_LEASE_NONE)
                         r = add_volume(j, n, lease, ret, err);
         }
@@ -102,7 +118,8 @@ int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, str
                                             .is_contested = !v->is_local && !v->is_shared_disk,
                                             .is_moving = v->is_moving,
                                             .is_migrating = volume_is_migrating(v),
-                                            .is_followed = volume_may_have_lapsed(v, NULL) };
+                                            .is_followed =
+                                                    volume_may_have_lapsed(v, NULL) && volume_get_activator(v) > 0 };
         return r;
 }
 

@@ -9,7 +9,7 @@ typedef struct GuestVolume {
         char *volid;
         char *path; /* by which the guest has it; or NULL */
         enum need_lease lease;
-        bool is_optional;
+        bool is_optional, is_backing;
 } GuestVolume;
 
 typedef VEC(GuestVolume) GuestVolumes;
@@ -26,7 +26,7 @@ typedef struct GuestVolumeState {
         bool is_held;      /* by this node */
         bool is_contested; /* its storage is shared, and it is no shared disk */
         bool is_moving, is_migrating;
-        bool is_followed; /* its lease lapses with its guest */
+        bool is_followed; /* its lease lapses with a process */
 } GuestVolumeState;
 
 /* Read without a lock, so it only tells whether a call of core/volume is needed. */

@@ -343,17 +343,26 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
         return !m->name && h->volumes.n > 0 ? autostart_check(h->core, h->event.name, err) : 0;
 }
 
+static bool is_base_device(const GuestVolume *v)
+{
+        return v->is_backing && path_is_device(v->path ?: "");
+}
+
 static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *records = NULL;
         int r = call_volume(j, VOLUME_ACTIVATE, v, err);
 
         /* libvirt leaves such a disk out if it is missing. If it is not, its lease follows. */
-        if (r < 0 && r != -EBUSY && v->is_optional && job_read_lease(j, v->volid, &records, &ignored) >= 0 &&
+        if (r < 0 && r != -EBUSY && v->is_optional && job_read_lease(j, v->volid, &records, &why) >= 0 &&
             volume_get_place(records, h->core->node) != HELD_ELSEWHERE)
                 return warn(h, err->text, err);
-        return r;
+        if (r != -EBUSY || !is_base_device(v))
+                return r;
+        why = *err;
+        return error_set(err, r, "%.600s. If it is only the base of clones, run `pvesm shared-volume add %s` there",
+                         why.text, v->volid);
 }
 
 /* A refused start leaves nothing active. */
@@ -435,7 +444,10 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 
                 if (r >= 0 && v->lease == NEED_LEASE_KEEP)
                         r = job_guest_volume_state(j, v->volid, &state, err);
-                if (r < 0 || !state.is_held)
+                /* A golden image is active without a lease, and its lock would keep other nodes from writing to it. */
+                if (!state.is_held && state.is_contested && h->event.operation == HOOK_RELEASE && is_base_device(v))
+                        v->lease = NEED_LEASE_READ;
+                else if (r < 0 || !state.is_held)
                         continue;
                 if (VEC_PUSH(&h->volumes, *v) < 0)
                         return error_oom(err);

@@ -245,12 +245,25 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
 }
 
 /* A followed lease with a process has passed to a guest of libvirt, whose hook ends it. */
+static int unfollow(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        Lease *lease = &v->records->lease;
+
+        if (!lease->is_followed || lease->pid != json_get_uint(v->args, "pid", 0))
+                return 0;
+        if (lease->pid == 0)
+                return activation_leave(j, v, err);
+        return lease_set_process(lease, v->core->node, 0, "")
+                       ? job_store_records(j, v->records, RECORDS_LEASE, v->lock, err)
+                       : 0;
+}
+
 static int deactivate(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int r = volume_access_next(v->records, &v->access, err);
 
         if (r >= 0 && json_get(v->args, "follow"))
-                return v->records->lease.is_followed && v->records->lease.pid == 0 ? activation_leave(j, v, err) : 0;
+                return unfollow(j, v, err);
         if (r >= 0 && !json_get(v->args, "only_lease"))
                 r = activation_set_mode(j, v, NULL, err);
         return r < 0 || json_get(v->args, "snapshot") ? r : activation_leave(j, v, err);

@@ -1,0 +1,60 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Logical volumes that libvirt's guests share as a base, or unplug, on two nodes under DLM's locks."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labsnapshot import SnapshotCase
+from labthin import PATIENCE
+
+RECORDS = "/etc/pve/priv/storaged"
+
+
+class Devices(SnapshotCase):
+    UP = ("--nodes", "2", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+    LOCKING = "dlm"
+
+    def define(self, n, name, disk=""):
+        if self.on(n, "test -S /run/libvirt/libvirt-sock")[0] != 0:
+            self.assertEqual(self.command("libvirt").returncode, 0)
+        xml = (f"<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>"
+               f"<devices>{disk}<memballoon model='none'/></devices></domain>")
+        self.run_on(n, f'echo "{xml}" > /share/{name}.xml; virsh define /share/{name}.xml')
+        self.addCleanup(self.on, n, f"virsh destroy {name}")
+
+    def wait_for(self, n, command):
+        wait_until(lambda: self.on(n, command)[0] == 0, command, PATIENCE, 0.5)
+
+    def test_clones_of_one_volume_run_on_two_nodes(self):
+        self.run_on(1, "pvesm alloc ibm 900 vm-900-disk-0 16M --format raw")
+        for n in 1, 2:
+            self.run_on(n, f"qemu-img create -f qcow2 -u -F raw -b /dev/ibm/vm-900-disk-0 /share/clone{n}.qcow2 16M")
+            self.define(n, f"clone{n}", f"<disk type='file'><driver type='qcow2'/><source file='/share/clone{n}.qcow2'/><target dev='vda'/></disk>")
+            self.wait_for(1, f"grep -q vm-900 {RECORDS}/definitions/n{n}.json")
+        for n in 1, 2:
+            self.run_on(n, f"virsh start clone{n} --paused")
+        self.run_on(1, "virsh dumpxml --inactive clone1 > /share/again.xml")
+        self.wait_for(2, f"grep -q vm-900 {RECORDS}/running/n1.json")
+        self.refused(2, "virsh create /share/again.xml", "already runs on node 'n1'")
+        self.refused(2, "pvesm activate ibm:vm-900-disk-0", "runs on an overlay")
+        for n in 1, 2:
+            self.run_on(n, f"virsh destroy clone{n}")
+        self.run_on(2, "pvesm activate ibm:vm-900-disk-0")
+
+    def test_an_unplugged_volume_goes_to_the_node_that_asks(self):
+        volume, lease = "ibm:vm-901-disk-0", f"{RECORDS}/leases/ibm/vm-901-disk-0"
+        self.define(1, "web")
+        self.run_on(1, f"pvesm alloc ibm 901 vm-901-disk-0 16M --format raw; pvesm activate {volume}; virsh start web --paused")
+        for _ in range(2):
+            self.run_on(1, "virsh attach-disk web /dev/ibm/vm-901-disk-0 sda --targetbus usb")
+            self.wait_for(1, f"grep followed {lease} | grep -q pid")
+            self.refused(2, f"pvesm activate {volume}", "n1")
+            self.run_on(1, "virsh detach-disk web sda")
+            self.wait_for(1, f"! grep -q pid {lease}")
+        self.run_on(2, f"pvesm activate {volume}")
+
+
+if __name__ == "__main__":
+    main()
