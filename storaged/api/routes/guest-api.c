@@ -10,6 +10,7 @@
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
 #include "core/hook/hook.h"
+#include "core/job/record.h"
 #include "wire/json.h"
 
 static bool shows_volid(const Request *r, json_object *volid)
@@ -161,6 +162,23 @@ static const ParamSpec locate_params[] = {
         { 0 },
 };
 
+static void show_saved(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *note = NULL;
+        int n = record_load(&r->core->paths, RECORD_SAVED_GUEST, request_get(r, "uuid"), &note, &err);
+
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                request_reply(r, note);
+}
+
+static const ParamSpec saved_params[] = {
+        { .name = "uuid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The UUID of a libvirt guest." },
+        { 0 },
+};
+
 static const ParamSpec hook_params[] = {
         { .name = "event", .flags = PARAM_REQUIRED, .max_length = 1u << 20, .description = "The event, as JSON." },
         { 0 },
@@ -202,6 +220,9 @@ const Route guest_routes[] = {
         { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
           .handler = report_event },
+        { "GET", "/nodes/{node}/guests/saved", saved_params, .permission = PERMIT_ROOT,
+          .description = "For other nodes: this node's note about a guest's saved memory, or null.",
+          .handler = show_saved },
         { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
           .handler = resume },

@@ -10,6 +10,7 @@
 static const JsonField fields[] = {
         JSON_TREE(Saved, leases, "leases"),
         JSON_TREE(Saved, generations, "generations"),
+        JSON_STRINGS(Saved, snapshots, "snapshots"),
         JSON_UINT(Saved, time, "time", JSON_ALWAYS),
         JSON_UINT(Saved, time_usec, "time-usec"),
         JSON_BOOL(Saved, has_run, "has-run", JSON_ALWAYS, JSON_LITERAL),
@@ -27,6 +28,15 @@ void saved_deinit(Saved *s)
         json_struct_deinit(fields, s);
 }
 
+int saved_from_json(json_object *note, Saved *ret)
+{
+        int r = json_struct_read(fields, note, ret, NULL);
+
+        ret->is_restored = json_get_bool(note, "is-restored", ret->has_run);
+        ret->exists = r >= 0;
+        return r;
+}
+
 int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err)
 {
         AUTO_JSON *note = NULL;
@@ -34,11 +44,7 @@ int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_erro
 
         if (r < 0 || !note)
                 return r;
-        if (json_struct_read(fields, note, ret, NULL) < 0)
-                return record_damaged(&c->paths, RECORD_SAVED_GUEST, uuid, err);
-        ret->is_restored = json_get_bool(note, "is-restored", ret->has_run);
-        ret->exists = true;
-        return 0;
+        return saved_from_json(note, ret) < 0 ? record_damaged(&c->paths, RECORD_SAVED_GUEST, uuid, err) : 0;
 }
 
 int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error *err)
@@ -64,9 +70,17 @@ static const char *find_id(const Saved *s, const VolumeRecords *v)
         return NULL;
 }
 
+/* 0.3.0 took no lease for a hot-plugged disk. It noted that as 0, and without a generation. */
+static bool is_spoilt(const Saved *s, const char *id)
+{
+        return json_get_uint(s->leases, id, 1) == 0 && json_get(s->generations, id);
+}
+
 static bool covers(const Saved *s, const VolumeRecords *v)
 {
-        return s->time > 0 || find_id(s, v);
+        const char *id = find_id(s, v);
+
+        return s->time > 0 || (id && (json_get_uint(s->leases, id, 0) > 0 || is_spoilt(s, id)));
 }
 
 static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *node)
@@ -74,7 +88,7 @@ static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *nod
         const Tenure now = volume_get_tenure(v, node);
         const char *id = find_id(s, v);
 
-        if (now.generation == 0 || (id && json_get_uint(s->leases, id, 0) == 0)) /* see saved_note_change() */
+        if (now.generation == 0 || (id && json_get_uint(s->leases, id, 0) == 0))
                 return false;
         if (s->time > 0) /* a generation is the time at which the lease was taken, or later */
                 return s->time_usec > 0 ? now.generation <= s->time_usec : now.since_s <= s->time;
@@ -109,7 +123,48 @@ int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, str
         return r;
 }
 
-int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err)
+/* --- changes of a volume that keeps its lease */
+
+typedef struct VolumeChange {
+        const char *volid, *except;
+        const char *snapshot; /* VOLUME@NAME; or NULL */
+        bool writes;
+} VolumeChange;
+
+static int set_tenure(Saved *s, const char *volid, Tenure tenure)
+{
+        s->leases = s->leases ?: json_object_new_object();
+        s->generations = s->generations ?: json_object_new_object();
+        return json_add_uint(s->leases, volid, tenure.since_s)
+                       ?: json_add_uint(s->generations, volid, tenure.generation);
+}
+
+/* 1 if the note has changed. */
+static int apply(Saved *s, const VolumeChange *change)
+{
+        const bool is_valid = !s->has_run && !is_spoilt(s, change->volid);
+        size_t i = 0;
+
+        if (s->time == 0 && !json_get(s->leases, change->volid))
+                return 0;
+        while (i < s->snapshots.n && !str_eq(s->snapshots.items[i], change->snapshot))
+                i++;
+        if (i == s->snapshots.n && !is_valid)
+                return 0;
+        if (i == s->snapshots.n)
+                return (change->writes ? set_tenure(s, change->volid, (Tenure) { 0 })
+                                       : strlist_adds(&s->snapshots, change->snapshot))
+                               ?: 1;
+        if (is_valid)
+                return 0;
+        if (!change->writes) /* the name now stands for later data */
+                s->snapshots.items[i][0] = '\0';
+        else if (s->leases) /* the volume is again as it was saved */
+                json_object_object_del(s->leases, change->volid);
+        return 1;
+}
+
+static int note_change(const Core *c, const VolumeChange *change, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
         int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
@@ -118,13 +173,28 @@ int saved_note_change(const Core *c, const char *volid, const char *except, stru
                 AUTO(saved_deinit) Saved s = { 0 };
 
                 /* A damaged note refuses its own guest. */
-                if (r < 0 || str_eq(*uuid, except) || saved_load(c, *uuid, &s, NULL) < 0 || s.has_run ||
-                    json_get_uint(s.leases, volid, s.time) == 0)
+                if (r < 0 || str_eq(*uuid, change->except) || saved_load(c, *uuid, &s, NULL) < 0)
                         continue;
-                s.leases = s.leases ?: json_object_new_object();
-                r = json_add_uint(s.leases, volid, 0) < 0 ? error_oom(err) : saved_store(c, *uuid, &s, err);
+                r = apply(&s, change);
+                if (r != 0)
+                        r = r < 0 ? error_oom(err) : saved_store(c, *uuid, &s, err);
         }
         return r;
+}
+
+int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err)
+{
+        return note_change(c, &(VolumeChange) { volid, except, .writes = true }, err);
+}
+
+int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
+                        struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s@%s", volid, snapshot) < 0)
+                return error_oom(err);
+        return note_change(c, &(VolumeChange) { volid, .snapshot = name, .writes = is_rollback }, err);
 }
 
 /* --- events */
@@ -138,6 +208,7 @@ int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint
         }
         json_object_put(TAKE(s->leases));
         json_object_put(TAKE(s->generations));
+        strlist_deinit(&s->snapshots);
         s->time = time_usec / USEC_PER_SEC;
         s->time_usec = time_usec;
         s->has_run = s->is_restored = false;
@@ -146,12 +217,7 @@ int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint
 
 int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
 {
-        const Tenure tenure = volume_get_tenure(v, node);
-
-        s->leases = s->leases ?: json_object_new_object();
-        s->generations = s->generations ?: json_object_new_object();
-        return json_add_uint(s->leases, v->volid, tenure.since_s)
-                       ?: json_add_uint(s->generations, v->volid, tenure.generation);
+        return set_tenure(s, v->volid, volume_get_tenure(v, node));
 }
 
 /* No hook is called if libvirt rejects a restore after `restore begin`, so the start that follows may be a boot. */
@@ -187,6 +253,11 @@ enum saved_verdict saved_judge(const Saved *s, bool is_managed, const VolumeReco
                 return SAVED_ELSEWHERE;
         if (is_managed && (s->has_run || s->is_superseded))
                 return SAVED_STARTED;
+        return saved_judge_file(s, v, node);
+}
+
+enum saved_verdict saved_judge_file(const Saved *s, const VolumeRecords *v, const char *node)
+{
         if (!covers(s, v) || v->is_shared_disk)
                 return SAVED_VALID;
         if (s->has_run && !s->is_restored)

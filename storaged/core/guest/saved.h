@@ -9,6 +9,7 @@
 typedef struct Saved {
         json_object *leases;      /* {VOLUME: when its lease began} */
         json_object *generations; /* {VOLUME: that of its lease}; 0.3.0 did not note them */
+        StrList snapshots;        /* VOLUME@NAME: taken while the volume matched this memory */
         uint64_t time, time_usec; /* of the save, while its leases are not known; then any volume counts */
         bool has_run;             /* since the save */
         bool is_restored;         /* if not, a guest that has run was booted instead */
@@ -21,6 +22,7 @@ typedef struct Saved {
 } Saved;
 
 void saved_deinit(Saved *s);
+int saved_from_json(json_object *note, Saved *ret);
 /* Fills a zeroed note. These block, but only on the node's own disk. */
 int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err);
 int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error *err);
@@ -28,6 +30,9 @@ int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error
 int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err);
 /* The volume may be written to while its lease stays, so the memory of any guest but `except` (or NULL) is outdated. */
 int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err);
+/* After a snapshot of the volume was taken here, or after a rollback to it. */
+int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
+                        struct storaged_error *err);
 
 /* --- pure; an int is 0 or -ENOMEM. `fingerprint`: the time and hash of libvirt's managed save; empty without one. */
 
@@ -48,3 +53,5 @@ enum saved_verdict {
 
 /* Whether the memory still matches that volume. */
 enum saved_verdict saved_judge(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node);
+/* The same for a file, by the note of `node`, whichever node holds the volume. */
+enum saved_verdict saved_judge_file(const Saved *s, const VolumeRecords *v, const char *node);

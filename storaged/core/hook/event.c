@@ -111,13 +111,15 @@ int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err)
 static void on_event(Core *c, const DutyEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
+        const bool is_rollback = str_eq(e->action, "rollback");
         AUTO(freep) char *volid = NULL;
 
         if (e->trigger == DUTY_ON_START && note_kept(c, NULL, &err) < 0)
                 log_warning("can't note what libvirt's hook has reported: %s", err.text);
-        if (e->trigger == DUTY_ON_VOLUME && str_eq(e->action, "rollback") && e->volname &&
-            str_printf(&volid, "%s:%s", e->storage, e->volname) >= 0 && saved_note_change(c, volid, NULL, &err) < 0)
-                log_warning("can't note that saved memory no longer matches volume '%s': %s", volid, err.text);
+        if (e->snapshot && (is_rollback || str_eq(e->action, "snapshot")) &&
+            str_printf(&volid, "%s:%s", e->storage, e->volname) >= 0 &&
+            saved_note_snapshot(c, volid, e->snapshot, is_rollback, &err) < 0)
+                log_warning("can't note whether saved memory still matches volume '%s': %s", volid, err.text);
 }
 
 const Duty hook_events_duty = { .wake_on = DUTY_ON_START | DUTY_ON_VOLUME, .on_event = on_event };

@@ -14,6 +14,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/failover/agent.h"
 #include "core/hook/definition.h"
+#include "core/hook/memory.h"
 #include "core/hook/rivals.h"
 #include "core/job/record.h"
 #include "core/migration/autostart.h"
@@ -181,41 +182,18 @@ static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords 
         return records && saved_add_lease(&h->saved, records, h->core->node) < 0 ? error_oom(err) : 0;
 }
 
-static int check_memory(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
+/* The holder refuses if a guest uses the volume. */
+static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                          struct storaged_error *err)
 {
-        AUTO(freep) char *note = NULL, *storage = strndup(v->volid, strcspn(v->volid, ":"));
+        char storage[STORAGE_ID_MAX];
+        const NodeCall call = { get_other_holder(h, records),
+                                "POST",
+                                { "storage", storage, "release" },
+                                .form = { { "volume", v->volid } } };
+        const char *volname;
 
-        if (!storage || record_path(&h->core->paths, RECORD_SAVED_GUEST, h->event.uuid, &note) < 0)
-                return error_oom(err);
-        switch (records ? saved_judge(&h->saved, h->event.has_managed_save, records, h->core->node) : SAVED_VALID) {
-        case SAVED_VALID:
-                break;
-        case SAVED_ELSEWHERE: /* that node refuses if a guest uses the volume */
-                return job_node_call(j,
-                                     &(NodeCall) { volume_get_holder(records),
-                                                   "POST",
-                                                   { "storage", storage, "release" },
-                                                   .form = { { "volume", v->volid } } },
-                                     NULL, err);
-        case SAVED_STARTED:
-                return error_set(err, -EBUSY,
-                                 "it was started since its managed save, and may have changed volume '%s'. If it ran, "
-                                 "discard that save with `virsh managedsave-remove`. If that start failed and nothing "
-                                 "wrote to the volume, remove %s",
-                                 v->volid, note);
-        case SAVED_BOOTED:
-                return error_set(err, -EBUSY,
-                                 "it was booted since its memory was saved, and may have changed volume '%s'. Boot it "
-                                 "again. If you are sure that the volume matches this memory, remove %s",
-                                 v->volid, note);
-        case SAVED_RELEASED:
-                return error_set(err, -EBUSY,
-                                 "volume '%s' was released or written to after the guest's memory was saved, so it may "
-                                 "have changed. Boot the guest anew with `virsh start --force-boot`. If you are "
-                                 "sure that it is unchanged, remove %s",
-                                 v->volid, note);
-        }
-        return 0;
+        return call.node ? volid_split(v->volid, storage, &volname, err) ?: job_node_call(j, &call, NULL, err) : 0;
 }
 
 /* --- all of them */
@@ -323,8 +301,11 @@ static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 {
-        int r = for_all(j, h, check_memory, err);
+        int r = job_memory_check(j, &h->event, &h->saved, &h->volumes, err);
 
+        /* From now on the memory counts as saved here, so a restore that fails can be repeated. */
+        if (r == MEMORY_E_ELSEWHERE)
+                r = for_all(j, h, ask_to_release, err) ?: note_leases(j, h, err);
         if (r >= 0)
                 note_restore(h, true);
         return r;

@@ -36,6 +36,7 @@ typedef struct DutyEvent {
         bool is_local;       /* FILE: this node's kernel reported it, so the file's size and time are current */
         const char *storage; /* STATUS, VOLUME */
         const char *action, *volname; /* VOLUME */
+        const char *snapshot;         /* VOLUME; or NULL */
         json_object *inventory;       /* LUNS; NULL: outdated */
 } DutyEvent;
 

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "cluster/lock.h"
 #include "core/config/traits.h"
+#include "core/job/duty.h"
 #include "core/job/task.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
@@ -71,7 +72,9 @@ static void job_report(const VolumeJob *j, json_object *result)
         if (volume_op_has(j->op, OP_DRY_RUN))
                 return;
         if (!has_new || volume_op_has(j->op, OP_ENDS_VOLUME))
-                events->volume_changed(j->core, j->storage, j->op->name, j->volname);
+                duties_notify(j->core,
+                              &(DutyEvent) { DUTY_ON_VOLUME, .storage = j->storage, .action = j->op->name,
+                                             .volname = j->volname, .snapshot = json_get_string(j->args, "snapshot") });
         if (has_new)
                 events->volume_changed(j->core, j->storage, j->op->name,
                                        json_object_get_string(result) + strlen(j->storage) + 1);

@@ -259,8 +259,12 @@ class Libvirt(ClusterTest):
         n1.d.pvesm("snapshot", volid, "old")
         self.virsh(n1, "create", self.variant(n1, "web", n1.d.path(volid), ("'raw'", "'qcow2'")))
         self.virsh(n1, "save", "web", self.tmp + "/memory")
+        n1.d.pvesm("snapshot", volid, "saved")
         n1.d.pvesm("snapshot", "rollback", volid, "old")
-        self.assertIn("written to after", self.virsh(n1, "restore", self.tmp + "/memory", check=False).err)
+        for n in self.nodes:
+            self.assertIn("written to after", self.virsh(n, "restore", self.tmp + "/memory", check=False).err)
+        n1.d.pvesm("snapshot", "rollback", volid, "saved")
+        self.virsh(n1, "restore", self.tmp + "/memory", "--paused")
 
     def state(self, node):
         return self.virsh(node, "domstate", "--reason", "web", check=False).out.strip()
@@ -423,7 +427,12 @@ class Libvirt(ClusterTest):
         self.assertIn("does not match", self.virsh(n1, "restore", memory, "--xml", other, check=False).err)
         self.virsh(n1, "start", "web")
         self.virsh(n1, "destroy", "web")
-        self.assertIn("booted since its memory was saved", self.virsh(n1, "restore", memory, check=False).err)
+        for n in self.nodes:
+            self.assertIn("booted since its memory was saved", self.virsh(n, "restore", memory, check=False).err)
+        self.virsh(n1, "start", "web")
+        self.virsh(n1, "save", "web", memory)
+        self.assertIn("does not match", self.virsh(self.n2, "restore", memory, "--xml", other, check=False).err)
+        self.virsh(self.n2, "restore", memory)
 
     def test_leases_follow_what_the_guest_has_open(self):
         n1, first, path = self.n1, self.volid, self.n1.d.path(self.volid)

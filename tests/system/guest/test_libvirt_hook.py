@@ -104,6 +104,14 @@ class Hook(DaemonTest):
             self.assertEqual(r.rc, 1)
             self.assertIn("so it may have changed", r.err)
 
+    def test_memory_that_0_3_0_saved_with_a_hot_plugged_disk_is_restored(self):
+        self.hook("n1", "prepare", "begin", "-")
+        self.managed_save()
+        note, = pathlib.Path(self.tmp, "n1/var/lib/storaged/saved").iterdir()
+        note.write_text(json.dumps({"leases": {**json.loads(note.read_text())["leases"], TWO: 0}, "has-run": False, "time": 0}))
+        self.nodes["n1"].pvesm("deactivate", TWO)
+        self.assertEqual(self.restore().err, "")
+
     def test_a_managed_save_without_a_note_keeps_its_disks(self):
         self.hook("n1", "prepare", "begin", "-")
         self.managed_save()
