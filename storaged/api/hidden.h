@@ -23,3 +23,10 @@ bool hidden_is_in_text(const Request *r, const char *text);
 bool hidden_is_resource(const Request *r, const char *name);
 /* The name below /vms whose ACLs decide on a guest. If HA gives it two ids, NoAccess on either counts. */
 const char *hidden_name_guest(Core *c, const char *user, const char *id);
+/*
+ * A libvirt guest may have disks with any VMID in their names. For a request about the volumes of a storage, this looks
+ * up those of hidden guests. It then calls `fn` with the request; for any other request at once.
+ */
+void hidden_find_disks(Request *r, reply_fn fn);
+/* Whether the volume is one of those. */
+bool hidden_is_disk(const Request *r, const char *storage, const char *volname);

@@ -64,6 +64,7 @@ Request *request_unref(Request *r)
         params_deinit(&r->params);
         strbuf_deinit(&r->input);
         strlist_deinit(&r->headers);
+        json_object_put(r->hidden_disks);
         free(r->node_copy);
         free(r->method);
         free(r->target);
@@ -754,6 +755,19 @@ static void freshen(const Request *r)
                 daemon_freshen(r->core);
 }
 
+static void permit_and_handle(void *request, const Reply *reply, const struct storaged_error *failure)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Request *r = request;
+        int n = failure ? failure->code : r->is_internal ? 0 : permission_check(r, &err);
+
+        (void) reply;
+        if (n < 0)
+                request_fail(r, n, failure ?: &err);
+        else
+                r->route->handler(r);
+}
+
 void request_dispatch(Request *r, const char *content_type)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -781,12 +795,10 @@ void request_dispatch(Request *r, const char *content_type)
         n = !r->is_internal && strstr(r->route->path, "storage") ? config_check_known(r->core, &err) : 0;
         if (n >= 0)
                 n = check_params(r, &err);
-        if (n >= 0 && !r->is_internal)
-                n = permission_check(r, &err);
         if (n < 0) {
                 request_fail(r, n, &err);
                 return;
         }
         r->is_dispatched = true;
-        r->route->handler(request_ref(r));
+        hidden_find_disks(request_ref(r), permit_and_handle);
 }

@@ -3,6 +3,7 @@
 #include "api/visible.h"
 
 #include "access/access.h"
+#include "api/hidden.h"
 #include "core/config/config.h"
 #include "core/problem/problem.h"
 #include "wire/json-rows.h"
@@ -25,7 +26,8 @@ static bool is_visible_on(const Request *r, const char *storage, const char *vol
         uint32_t content, vmid;
 
         volume_classify(r->core, storage, volname, &content, &vmid);
-        return access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
+        return !hidden_is_disk(r, storage, volname) &&
+               access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
 }
 
 bool volume_is_visible(const Request *r, const char *volname)

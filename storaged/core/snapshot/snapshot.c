@@ -115,7 +115,7 @@ static bool concerns_another_guest(const Command *c, const Inventory *all, const
                 bool is_same = c->found->uuid ? str_eq(other->uuid, c->found->uuid) : str_eq(other->id, c->found->id);
 
                 if (!is_same && theirs && need_is_current(theirs) &&
-                    (other->is_running || c->request.action == SNAPSHOT_ROLLBACK))
+                    (other->is_running || c->request.action != SNAPSHOT_ADD))
                         return true;
         }
         return false;

@@ -85,6 +85,18 @@ class Content(AccessTest):
         status = self.d.wait_task(ann.post("/nodes/n1/qemu/101/snapshot/old/rollback"))["exitstatus"]
         self.assertIn("also a disk of another guest", status)
         self.assertNotIn("books", status)
+        self.assertIn("also a disk of another guest", self.d.wait_task(ann.delete("/nodes/n1/qemu/101/snapshot/old"))["exitstatus"])
+
+    def test_a_named_guest_hides_its_disks_whatever_their_vmid(self):
+        disk, other = self.d.alloc("own", 100), self.d.alloc("own", 100)
+        for folder in "etc", "run":
+            os.makedirs(f"{self.root}/{folder}/libvirt/qemu")
+        with open(self.root + "/etc/libvirt/qemu/payroll.xml", "w", encoding="utf-8") as f:
+            f.write(f"<domain><name>payroll</name><devices><disk><source file='{self.d.path(disk)}'/><target dev='vda'/></disk></devices></domain>")
+        ann = self.account("ann", "/vms PVEVMAdmin", "/storage PVEDatastoreUser", "/vms/payroll NoAccess")
+        listed = [row["volid"] for row in ann.get("/nodes/n1/storage/own/content")]
+        self.assertEqual((disk in listed, other in listed), (False, True))
+        self.assertEqual([ann.request("GET", "/nodes/n1/storage/own/holders", {"volume": v}).status for v in (disk, other)], [403, 200])
 
     def test_rights_on_one_guest_suffice_by_its_name(self):
         for vmid, name in (100, "books"), (101, "wiki"):
