@@ -190,6 +190,27 @@ sub on_delete_hook {
     return $result;
 }
 
+# For a new storage of any volume group. Proxmox VE writes $scfg afterwards.
+sub announce {
+    my ($storeid, $scfg) = @_;
+    my %params = $scfg->%{qw(vgname base disable thin)};
+
+    $params{nodes}  = join ',', sort keys $scfg->{nodes}->%* if $scfg->{nodes} && $scfg->{nodes}->%*;
+    $params{shared} = 1 if $scfg->{shared}; # the dialog sends 0 unless its box was ticked
+    my $reply = change(change => POST => '/storage/' . escape($storeid) . '/announce', type => 'lvm', %params);
+
+    # A plain group must not depend on storaged, nor on its plugin for LVM.
+    if ($reply->{error} && !$scfg->{thin} && grep { $reply->{status} == $_ } 0, 400, 404) {
+        warn "storage '$storeid' is not managed: $reply->{error}\n";
+        return;
+    }
+    $reply->{error} =~ s/--force/storagectl add --force/ if $reply->{error};
+    my $answer = data_of($reply) // return;
+    $scfg->{shared} = 1 if $answer->{shared};
+    warn "$_\n" for @{ $answer->{warnings} // [] };
+    return;
+}
+
 # --- status and lists
 
 # One request for all storages of a round. There is no row if storaged does not answer, or has not looked yet.
@@ -837,6 +858,8 @@ my %EXTRA_PROPERTIES = (
     glusterfs => { map { $_ => 'string' } qw(volume server2 transport) },
 );
 
+my %RANGES = ('thin-overcommit' => { minimum => 100, maximum => 100_000 }, 'thin-step' => { minimum => 8, maximum => 65_536 });
+
 # By type: the class that we have replaced.
 my %builtins;
 
@@ -876,6 +899,16 @@ sub locker {
     };
 }
 
+# The properties that a plugin defines for all others. It may keep some to itself, if the library can do that.
+sub shared_properties {
+    my ($class) = @_;
+    my ($data, @names) = ($class->plugindata(), keys %{ $class->properties() // {} });
+    my $exposed = $data->{'expose-properties'};
+
+    return @names if !$data->{'isolate-properties'} || !$class->private()->{isolatedPropertyList};
+    return grep { ref $exposed ? $exposed->{$_} : $exposed } @names;
+}
+
 sub property_methods {
     my ($plugins, $type)  = @_;
     my ($builtin, $extra) = ($plugins->{$type}, $EXTRA_PROPERTIES{$type} // return);
@@ -883,8 +916,8 @@ sub property_methods {
     return (
         # A property that two plugins define stops every program of Proxmox VE.
         properties => sub {
-            my %taken = map { %{ ($builtins{$_} // $plugins->{$_})->properties() // {} } } keys %$plugins;
-            my %added = map { $_ => { type => $extra->{$_}, description => "See storaged-$type(7)." } }
+            my %taken = map { $_ => 1 } map { shared_properties($builtins{$_} // $plugins->{$_}) } keys %$plugins;
+            my %added = map { $_ => { type => $extra->{$_}, description => "See storaged-$type(7).", %{ $RANGES{$_} // {} } } }
                 grep { !$taken{$_} } keys %$extra;
 
             return { %added, $builtin->properties()->%* };
@@ -903,10 +936,21 @@ sub thin_methods {
         # Proxmox VE looks at this property in many places, also to choose the format of a new disk.
         check_config => sub {
             my (undef, @args) = @_;
+            my ($storeid, undef, $is_whole) = @args;
             my $scfg = $builtin->check_config(@args);
 
+            die "storage '$storeid' can only be thin if it is managed: run storagectl manage $storeid\n"
+                if $scfg->{thin} && !$is_whole && !is_managed($storeid);
             $scfg->{'snapshot-as-volume-chain'} = 1 if $scfg->{thin} && PVE::Storage::APIVER() >= 12;
             return $scfg;
+        },
+
+        on_add_hook => sub {
+            my (undef, $storeid, $scfg, @more) = @_;
+            my $result = $builtin->on_add_hook($storeid, $scfg, @more);
+
+            PVE::Storage::Custom::Storaged::Managed::announce($storeid, $scfg);
+            return $result;
         },
 
         # For Proxmox VE's own code, LVM skips a thin disk without a word.

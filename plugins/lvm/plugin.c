@@ -33,12 +33,12 @@
 
 /* --- configuration */
 
-/* "10M", "1.5G", "10485760": bytes per second; 0: invalid. */
+/* "10M", "1.5G", "10485760": bytes per second; 0: invalid. Proxmox VE writes a minus before a strict limit. */
 static uint64_t parse_rate(const char *s)
 {
         static const char units[] = "KMGT";
         char *end;
-        double v = strtod(s, &end);
+        double v = strtod(s + (*s == '-'), &end);
         const char *u = *end ? strchr(units, *end >= 'a' ? *end - 'a' + 'A' : *end) : NULL;
 
         if (end == s || v <= 0 || (*end && (!u || (end[1] && strcmp(end + 1, "B") != 0))))

@@ -58,6 +58,8 @@ static void add_storage(Request *r)
                         dry_run_start(r->core, &change, request_on_reply, r);
                 else if (!change.id)
                         request_fail_status(r, 400, "storage", "property is missing and it is not optional");
+                else if (str_ends_with(r->route->path, "/announce"))
+                        definition_announce(r->core, &change, request_on_reply, r);
                 else
                         definition_add(r->core, &change, request_on_reply, r);
         }
@@ -194,6 +196,11 @@ static void list_storages(Request *r)
 #define FORCE \
         { .name = "force", .type = PARAM_BOOLEAN, .description = "Don't check that all nodes reach the same storage." }
 
+static const ParamSpec announce_params[] = {
+        { .name = "type", .flags = PARAM_REQUIRED, .description = "The type of the storage." },
+        { 0 },
+};
+
 static const ParamSpec add_params[] = {
         { .name = "type", .flags = PARAM_REQUIRED, .max_length = 63, .description = "Type of storage." },
         { .name = "storage", .max_length = 255, .description = "Id of the new storage; only a dry run may omit it." },
@@ -231,6 +238,10 @@ const Route storage_routes[] = {
           .handler = list_storages },
         { "POST", "/storage", add_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Adds a storage. All properties of its type are accepted, too.", .handler = define_storage },
+        { "POST", "/storage/{storage}/announce", announce_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_ROOT,
+          .description =
+                  "For the plugin: Proxmox VE is adding this storage. One with locks or thin disks becomes managed.",
+          .handler = add_storage },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },
         { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),

@@ -12,6 +12,7 @@
 #include "base/fault.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "base/vec.h"
 #include "cluster/lock.h"
 #include "core/config/config-file.h"
@@ -28,10 +29,12 @@
 #include "core/storage/revision.h"
 #include "core/storage/sharing.h"
 #include "core/storage/storage.h"
-#include "wire/json.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
 
 #define LOCK_NAME "file-storage_cfg"
 #define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
+#define ANNOUNCED_WAIT_USEC (180 * USEC_PER_SEC) /* longer than the lock of a program that has died */
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
 
@@ -193,7 +196,17 @@ static bool edit_touches(const Edit *e, const char *key)
         return pairs_get(&e->pairs, key) || strlist_has(&e->remove, key);
 }
 
-/* Makes a new storage with locks shared, which replaces e->after. Other changes of an old one leave that to doctor. */
+/* Replaces e->after. */
+static int make_shared(Edit *e, struct storaged_error *err)
+{
+        if (pairs_add(&e->pairs, "shared", "1") < 0)
+                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
+        free(TAKE(e->text));
+        e->after = config_free(e->after);
+        return make_text(e, err);
+}
+
+/* Makes a new storage with locks shared. Other changes of an old one leave that to doctor. */
 static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(e->after, e->id);
@@ -206,13 +219,7 @@ static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
                 return r;
         if (edit_touches(e, "shared"))
                 return sharing_refuse(&e->sharing, e->id, err);
-        if (e->kind == EDIT_UPDATE)
-                return 0;
-        if (pairs_add(&e->pairs, "shared", "1") < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
-        free(TAKE(e->text));
-        e->after = config_free(e->after);
-        return make_text(e, err);
+        return e->kind == EDIT_UPDATE ? 0 : make_shared(e, err);
 }
 
 /* --- secrets */
@@ -377,11 +384,8 @@ static void forget_group(Job *j, const Edit *e, const Config *config)
                 job_group_forget(j, e->id);
 }
 
-/* The secrets come first, because the activation and the check of all nodes need them. */
-static int change(Job *j, Edit *e, struct storaged_error *err)
+static int draft(Job *j, Edit *e, struct storaged_error *err)
 {
-        const StorageConfig *s = NULL; /* the storage to be checked; NULL: none */
-        bool has_plugin;
         int r = job_read_config(j, err);
 
         if (r >= 0 && e->revision)
@@ -390,15 +394,17 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
                 r = make_text(e, err);
         if (r >= 0 && e->kind == EDIT_ADD)
                 forget_group(j, e, e->after);
-        if (r >= 0 && e->kind != EDIT_REMOVE)
-                r = settle_sharing(j, e, err);
-        if (r < 0)
-                return r;
-        if (e->kind != EDIT_REMOVE) /* 'local' exists also after its removal, with its defaults */
-                s = config_find(e->after, e->id);
-        has_plugin = s && s->type && s->type->has_plugin;
-        if (has_plugin)
-                r = check_by_plugin(j, e, s, err);
+        return r;
+}
+
+/* The secrets come first, because the activation and the check of all nodes need them. */
+static int check(Job *j, Edit *e, struct storaged_error *err)
+{
+        /* 'local' exists also after its removal, with its defaults. */
+        const StorageConfig *s = e->kind == EDIT_REMOVE ? NULL : config_find(e->after, e->id);
+        const bool has_plugin = s && s->type && s->type->has_plugin;
+        int r = has_plugin ? check_by_plugin(j, e, s, err) : 0;
+
         if (r >= 0)
                 r = announce(j, e, s, err);
         if (r >= 0 && e->secrets.n > 0)
@@ -408,6 +414,17 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
                 r = activate(j, s, err);
         if (r >= 0 && has_plugin)
                 r = prove(j, e, s, err);
+        return r;
+}
+
+static int change(Job *j, Edit *e, struct storaged_error *err)
+{
+        int r = draft(j, e, err);
+
+        if (r >= 0 && e->kind != EDIT_REMOVE)
+                r = settle_sharing(j, e, err);
+        if (r >= 0)
+                r = check(j, e, err);
         return r < 0 ? r : write_config(j, e, err);
 }
 
@@ -466,22 +483,23 @@ static void edit_add_warnings(const Edit *e, json_object *data)
                 (void) json_add(data, "warnings", TAKE(list));
 }
 
-static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static void undo(Job *j, Edit *e)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        job_undo(j);
+        if (e->former.n > 0)
+                (void) with_secrets(j, e, restore_secrets, &why);
+        if (e->kind == EDIT_ADD)
+                forget_group(j, e, e->after);
+        conclude(j, e, false);
+}
+
+static void finish(Job *j, Edit *e)
 {
         static const char *const words[] = { "added", "changed", "removed" };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Edit *e = data;
-        int r = change(j, e, err);
 
-        if (r < 0) {
-                job_undo(j);
-                if (e->former.n > 0)
-                        (void) with_secrets(j, e, restore_secrets, &why);
-                if (e->kind == EDIT_ADD)
-                        forget_group(j, e, e->after);
-                conclude(j, e, false);
-                return r;
-        }
         if (e->kind == EDIT_REMOVE) {
                 forget_group(j, e, e->core->config);
                 (void) with_secrets(j, e, remove_secrets, &why);
@@ -496,25 +514,110 @@ static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error
                 duties_notify(e->core, &(DutyEvent) { DUTY_ON_FILE });
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);
         conclude(j, e, true);
-        if (e->kind == EDIT_REMOVE)
-                return 0;
-        *ret = json_object_new_object();
-        (void) json_add_string(*ret, "storage", e->id);
-        (void) json_add_string(*ret, "type", e->type);
-        edit_add_warnings(e, *ret);
+}
+
+static json_object *make_reply(const Edit *e)
+{
+        json_object *reply = TEXTS("storage", e->id, "type", e->type);
+
+        edit_add_warnings(e, reply);
+        return reply;
+}
+
+static int edit_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Edit *e = data;
+        int r = change(j, e, err);
+
+        if (r < 0) {
+                undo(j, e);
+                return r;
+        }
+        finish(j, e);
+        if (e->kind != EDIT_REMOVE)
+                *ret = make_reply(e);
         return 0;
 }
 
-static void edit_begin(Core *c, enum edit_kind kind, const DefinitionChange *change, reply_fn fn, void *userdata)
+/* --- a storage that Proxmox VE adds */
+
+/* Runs under the lock, so Proxmox VE has written the file by now, or has given up. */
+static int follow_up_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Edit *e = data;
+        int r = job_read_config(j, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (config_find(e->core->config, e->id))
+                finish(j, e);
+        else
+                undo(j, e);
+        VEC_EACH (warning, &e->defining.warnings)
+                log_warning("%s", *warning);
+        return 0;
+}
+
+static void on_followed_up(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err)
+                log_warning("can't finish setting up a storage that Proxmox VE has added; see `pvesm doctor`: %s",
+                            err->text);
+}
+
+static void begin_follow_up(void *data)
+{
+        Edit *e = data;
+
+        if (!e->defining.id || e->core->is_stopping) {
+                edit_free(e);
+                return;
+        }
+        job_begin(e->core,
+                  &(JobSpec) { "add", e->id, .lock = LOCK_NAME, .lock_wait_usec = ANNOUNCED_WAIT_USEC,
+                               .run = follow_up_run, .data = e, .free_data = edit_free },
+                  on_followed_up, NULL);
+}
+
+static int announce_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Edit *e = data;
+        const StorageConfig *s;
+        int r = e->secrets.n > 0 ? error_set(err, -EINVAL, "storage '%s': secrets can't be announced", e->id)
+                                 : draft(j, e, err);
+
+        if (r < 0)
+                return r;
+        s = config_find(e->after, e->id);
+        r = job_ask_sharing(j, s, &e->sharing, err);
+        if (r < 0 || !(e->sharing.locking[0] || storage_is_thin(s)))
+                return r;
+        if (!s->is_shared && (e->sharing.locking[0] || e->sharing.is_reached_twice))
+                r = make_shared(e, err);
+        if (r >= 0)
+                r = check(j, e, err);
+        if (r < 0) {
+                undo(j, e);
+                e->defining.id = NULL;
+                return r;
+        }
+        *ret = make_reply(e);
+        return json_add_bool01(*ret, "shared", e->defining.storage->is_shared) < 0 ? error_oom(err) : 0;
+}
+
+/* --- the beginning */
+
+static const JobSpec locked_edit = {
+        .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_USEC, .run = edit_run, .free_data = edit_free
+};
+
+static void edit_begin(Core *c, JobSpec spec, enum edit_kind kind, const DefinitionChange *change, reply_fn fn,
+                       void *userdata)
 {
         static const char *const names[] = { "add", "set", "remove" };
         struct storaged_error err = STORAGED_ERROR_INIT;
-        JobSpec spec = { .name = names[kind],
-                         .id = change->id,
-                         .lock = LOCK_NAME,
-                         .lock_wait_usec = LOCK_WAIT_USEC,
-                         .run = edit_run,
-                         .free_data = edit_free };
         Edit *e = NULL;
 
         if (node_check_quorum(c, NULL, &err) >= 0) {
@@ -530,23 +633,30 @@ static void edit_begin(Core *c, enum edit_kind kind, const DefinitionChange *cha
                 fn(userdata, NULL, &err);
                 return;
         }
+        spec.name = names[kind];
+        spec.id = change->id;
         spec.data = e;
         job_begin(c, &spec, fn, userdata);
 }
 
 void definition_add(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
 {
-        edit_begin(c, EDIT_ADD, change, fn, userdata);
+        edit_begin(c, locked_edit, EDIT_ADD, change, fn, userdata);
 }
 
 void definition_update(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
 {
-        edit_begin(c, EDIT_UPDATE, change, fn, userdata);
+        edit_begin(c, locked_edit, EDIT_UPDATE, change, fn, userdata);
 }
 
 void definition_remove(Core *c, const char *id, reply_fn fn, void *userdata)
 {
         DefinitionChange change = { .id = id };
 
-        edit_begin(c, EDIT_REMOVE, &change, fn, userdata);
+        edit_begin(c, locked_edit, EDIT_REMOVE, &change, fn, userdata);
+}
+
+void definition_announce(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
+{
+        edit_begin(c, (JobSpec) { .run = announce_run, .free_data = begin_follow_up }, EDIT_ADD, change, fn, userdata);
 }

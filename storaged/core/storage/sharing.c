@@ -75,6 +75,7 @@ void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
                 const char *locking = json_get_string(a->data, "locking");
 
                 s.is_known |= a->data != NULL;
+                s.is_reached_twice |= same != NULL;
                 if (locking)
                         (void) snprintf(s.locking, sizeof(s.locking), "%s", locking);
                 if (same && !s.warning[0])

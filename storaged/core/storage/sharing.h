@@ -9,9 +9,10 @@
 #include "core/nodes/everywhere.h"
 
 typedef struct Sharing {
-        bool is_known;     /* at least one node has reached the storage */
-        char locking[32];  /* the lock manager through which nodes share it; "": none */
-        char warning[512]; /* for a storage without `shared` and without locks; or "" */
+        bool is_known;         /* at least one node has reached the storage */
+        bool is_reached_twice; /* two nodes see the same id */
+        char locking[32];      /* the lock manager through which nodes share it; "": none */
+        char warning[512];     /* for a storage without `shared` and without locks; or "" */
 } Sharing;
 
 bool sharing_can_be_asked(const StorageConfig *s);

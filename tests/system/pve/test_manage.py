@@ -14,6 +14,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
+import pveplugin
 from cluster import ClusterTest
 from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
 from lockd import Lockd
@@ -237,6 +238,34 @@ class Groups(Pve):
         install_plugin(self.root)
         self.assertEqual(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm").err, "")
         self.assertEqual((is_managed(self.d, "ibm"), self.uses_lvmlockd()), (True, True))
+
+    def add_as_proxmox(self, storage, writes=True, **more):
+        config, lock = pathlib.Path(self.root, "etc/pve/storage.cfg"), pathlib.Path(self.root, "etc/pve/priv/lock/file-storage_cfg")
+        wait_until(lambda: not self.d.get("/nodes/localhost/locks"), "storaged has finished the last one")
+        config.touch()
+        lock.mkdir(parents=True)
+        said, = pveplugin.calls(self.root, ("on_add_hook", storage, {"type": "lvm", "vgname": storage, "shared": 0, **more}))
+        if writes and not said.error:
+            lines = "".join(f"\t{key} {value}\n" for key, value in said.result[0].items() if key != "type")
+            self.write_config(f"{config.read_text()}\nlvm: {storage}\n{lines}")
+        lock.rmdir()
+        return said.error or said.result[0]["shared"]
+
+    @pveplugin.needs_perl()
+    def test_proxmox_adds_a_group_with_locks_or_thin_disks_as_managed(self):
+        self.assertIn("can't migrate guests", self.add_as_proxmox("ibm"))
+        install_plugin(self.root)
+        put(self.root, "/etc/lvm/lvm.conf", "global {\n}\n")
+        self.assertEqual(self.add_as_proxmox("ibm", writes=False), 1)
+        wait_until(lambda: not is_managed(self.d, "ibm"), "an addition that has failed is undone")
+        self.assertEqual((self.add_as_proxmox("ibm"), is_managed(self.d, "ibm")), (1, True))
+        wait_until(self.uses_lvmlockd, "the node's LVM is set up")
+        for group, thin in ("plain", False), ("small", True):
+            self.lockd.group(group, locks="none")
+            self.assertEqual((self.add_as_proxmox(group, thin=int(thin)), is_managed(self.d, group)), (0, thin))
+        self.d.pvesm("set", "plain", "--saferemove_throughput=-10485760")
+        self.d.pvesm("unmanage", "ibm")
+        self.assertFalse(is_managed(self.d, "ibm"))
 
     def test_a_storage_that_proxmox_has_added(self):
         install_plugin(self.root)

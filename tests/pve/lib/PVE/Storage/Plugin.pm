@@ -20,7 +20,7 @@ my %ANSWERS = (
     volume_has_feature   => undef,
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
-    qw(volume_snapshot_delete rename_snapshot),
+    qw(volume_snapshot_delete rename_snapshot on_add_hook),
 );
 for my $name (keys %ANSWERS) {
     *{ qualify_to_ref($name) } = sub { push @calls, $name; return $ANSWERS{$name} };
