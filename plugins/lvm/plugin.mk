@@ -9,7 +9,7 @@ all: $(B)/storaged-cut-off
 $(B)/storaged-cut-off: $(patsubst %.c,$(B)/obj/%.o,plugins/lvm/program/storaged-cut-off.c plugins/lvm/locks/cutoff.c plugins/common-lvm/dm.c)
 	$(link) $^ -ldevmapper
 
-LVM_SCRIPTS := $(B)/storaged-adopt-locks
+LVM_SCRIPTS := $(B)/storaged-adopt-locks $(B)/storaged-apt-check
 all: $(LVM_SCRIPTS)
 $(LVM_SCRIPTS): $(B)/%: plugins/lvm/program/%
 	$(Q)install -D $< $@
@@ -21,6 +21,7 @@ install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
 	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf
 	sed 's|@libdir@|$(libdir)|' dist/storaged-lockspaces.service | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/storaged-lockspaces.service
+	sed 's|@libdir@|$(libdir)|' dist/apt-check.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(sysconfdir)/apt/apt.conf.d/50storaged
 	install -D -m 0644 dist/pve-storage-locks.conf $(DESTDIR)$(unitdir)/pve-storage.target.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/san/test_lvm_*.py.
