@@ -236,6 +236,7 @@ const DoctorCheck doctor_checks[] = {
         { "name", check_node_name },
         { "fencing", check_quorum_rules },
         { "links", check_links },
+        { "network", check_network },
         { "locks", check_locks },
         { "leases", check_leases },
         { "migrations", check_tickets },

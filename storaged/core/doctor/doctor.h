@@ -75,6 +75,7 @@ void check_reservations(Doctor *d);
 void check_quorum_rules(Doctor *d);
 /* The spare links of Corosync, and the quorum device: they fail without any other sign. */
 void check_links(Doctor *d);
+void check_network(Doctor *d); /* doctor-network.c */
 
 /* doctor-problems.c: the rows of this node */
 void doctor_examine(Doctor *d);

@@ -484,3 +484,8 @@ Links *links_free(Links *l)
         free(l);
         return NULL;
 }
+
+unsigned links_get_port(const Links *l)
+{
+        return l->port;
+}

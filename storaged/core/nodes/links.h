@@ -17,6 +17,7 @@
 typedef struct Links Links;
 
 int links_new(Links **ret, Core *core, const char *listen, unsigned port, struct storaged_error *err);
+unsigned links_get_port(const Links *l);
 /* Call this before the cluster locks are freed. */
 Links *links_free(Links *l);
 DEFINE_CLEANUP(Links *, links_free)

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * DLM would take a connection for that of its peer, and a relay for its migration. So the handshake is never completed:
+ * a filter on the socket drops the answer to our SYN, and the kernel's count of drops shows that there was one.
+ */
+#include "cluster/knock.h"
+
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/sock_diag.h>
+#include <netdb.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "base/fs.h"
+#include "base/str.h"
+
+#define WAIT_MS 1500 /* a lost SYN is repeated after a second */
+#define PAUSE_MS 5   /* a drop wakes nobody */
+
+static int begin(const char *ip, unsigned port, int type)
+{
+        const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = type };
+        struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+        const struct sock_fprog filter = { 1, &drop };
+        AUTO(closep) int fd = -EBADF;
+        struct addrinfo *to;
+        char service[12];
+        int r = 0;
+
+        (void) snprintf(service, sizeof(service), "%u", port);
+        if (getaddrinfo(ip, service, &hints, &to) != 0)
+                return -EINVAL;
+        fd = socket(to->ai_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) < 0)
+                r = -EOPNOTSUPP;
+        else if (connect(fd, to->ai_addr, to->ai_addrlen) < 0 && errno != EINPROGRESS)
+                r = -EHOSTUNREACH;
+        freeaddrinfo(to);
+        return r < 0 ? r : TAKE_FD(fd);
+}
+
+static void look(Knock *k)
+{
+        unsigned counts[SK_MEMINFO_VARS] = { 0 };
+        socklen_t size = sizeof(counts);
+
+        if (getsockopt(k->fd, SOL_SOCKET, SO_MEMINFO, counts, &size) < 0)
+                k->result = KNOCK_UNKNOWN;
+        else if (counts[SK_MEMINFO_DROPS] > 0)
+                k->result = KNOCK_ANSWERED;
+}
+
+void knock_all(Knock *knocks, size_t n)
+{
+        bool is_waiting = true;
+
+        for (Knock *k = knocks; k < knocks + n; k++) {
+                k->fd = begin(k->ip, k->port, SOCK_STREAM);
+                k->result = k->fd >= 0 || k->fd == -EHOSTUNREACH ? KNOCK_BLOCKED : KNOCK_UNKNOWN;
+        }
+        for (int ms = 0; is_waiting && ms < WAIT_MS; ms += PAUSE_MS) {
+                (void) poll(NULL, 0, PAUSE_MS);
+                is_waiting = false;
+                for (Knock *k = knocks; k < knocks + n; k++)
+                        if (k->fd >= 0 && k->result == KNOCK_BLOCKED) {
+                                look(k);
+                                is_waiting |= k->result == KNOCK_BLOCKED;
+                        }
+        }
+        for (Knock *k = knocks; k < knocks + n; k++)
+                closep(&k->fd);
+}
+
+bool knock_leaves_from(const char *to, const char *from)
+{
+        AUTO(closep) int fd = begin(to, 9, SOCK_DGRAM);
+        struct sockaddr_storage own;
+        socklen_t size = sizeof(own);
+        char text[64];
+
+        return fd >= 0 && getsockname(fd, (struct sockaddr *) &own, &size) == 0 &&
+               getnameinfo((struct sockaddr *) &own, size, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0 &&
+               str_eq(text, from);
+}

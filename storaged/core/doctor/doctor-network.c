@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of the network between this node and the others. Connections that exist outlive a new firewall until a boot.
+ */
+#include "cluster/knock.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/config/options.h"
+#include "core/doctor/doctor.h"
+#include "core/guest/domain.h"
+#include "core/job/thread.h"
+#include "core/members/files.h"
+#include "core/members/runtime.h"
+#include "core/nodes/links.h"
+#include "wire/json.h"
+#include "wire/network.h"
+
+#define DLM_PORT 21064
+#define MIGRATION_PORT 60000 /* the first that storaged-relay tries */
+#define LATENCY_MAX_MS 10
+
+typedef struct Knocks {
+        VEC(Knock) all;
+        StrList nodes; /* one for each */
+} Knocks;
+
+static void knocks_deinit(Knocks *k)
+{
+        VEC_DEINIT(&k->all);
+        strlist_deinit(&k->nodes);
+}
+
+static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *err)
+{
+        Knocks *k = knocks;
+
+        (void) is_ending, (void) err;
+        knock_all(k->all.items, k->all.n);
+        return 0;
+}
+
+static int check_ports(Doctor *d, bool migrates_on_link, struct storaged_error *err)
+{
+        const Core *c = d->core;
+        const unsigned ports[] = { c->links ? links_get_port(c->links) : 0,
+                                   member_file_exists(c, "/sys/kernel/dlm") ? DLM_PORT : 0,
+                                   migrates_on_link && domain_has_hook(c) ? MIGRATION_PORT : 0 };
+        AUTO(knocks_deinit) Knocks k = { 0 };
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r;
+
+        for (const Member *m = members; m < members + n; m++)
+                for (size_t i = 0; i < ELEMENTSOF(ports) && m->is_online && !m->is_local; i++) {
+                        Knock one = { .port = ports[i] };
+
+                        (void) memcpy(one.ip, m->ip, sizeof(one.ip));
+                        if (one.port > 0 && (VEC_PUSH(&k.all, one) < 0 || strlist_adds(&k.nodes, m->name) < 0))
+                                return error_oom(err);
+                }
+        r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;
+        for (size_t i = 0; r >= 0 && i < k.all.n; i++) {
+                const Knock *one = &k.all.items[i];
+                const char *node = k.nodes.items[i];
+
+                if (one->result == KNOCK_UNKNOWN)
+                        doctor_row(d, "info", "CHECK_FAILED", node, NULL, "can't try TCP port %u of node '%s'",
+                                   one->port, node);
+                else if (one->result == KNOCK_BLOCKED && !doctor_has_row(d, "LINK_DOWN", node))
+                        doctor_row(d, "warning", "PORT_BLOCKED", node, "open that port in the firewalls of both nodes",
+                                   "TCP port %u of node '%s' can't be reached; it is needed for %s", one->port, node,
+                                   one->port == DLM_PORT         ? "DLM's locks"
+                                   : one->port == MIGRATION_PORT ? "migrations"
+                                                                 : "storaged");
+        }
+        return r;
+}
+
+/* Other checks report a Corosync that fails. */
+static void check_latency(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *stats = NULL;
+        const Member *members;
+        size_t n = 0;
+
+        if (job_runtime_read(d->job, "stats", "stats.knet.", &stats, &ignored) < 0)
+                return;
+        members = membership_get_members(d->core->members, &n);
+        for (const Member *m = members; m < members + n; m++)
+                for (unsigned link = 0; link < MEMBER_LINKS_MAX && m->is_online; link++) {
+                        const char *usec = runtime_get(stats, "stats.knet.node%u.link%u.latency_ave", m->id, link);
+                        unsigned long ms = strtoul(usec ?: "0", NULL, 10) / 1000;
+
+                        if (ms >= LATENCY_MAX_MS)
+                                doctor_row(d, "info", "LINK_SLOW", m->name,
+                                           "give Corosync a faster network, or one of its own",
+                                           "a round trip to node '%s' takes %lu ms on cluster link %u", m->name, ms,
+                                           link);
+                }
+}
+
+/* Only numeric addresses are looked at: a name server may hang. */
+static bool is_reached_from(const StorageConfig *s, const char *from)
+{
+        static const char *const keys[] = { "server", "portal", "portals", "monhost" };
+        AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                (void) strlist_split(&hosts, storage_config_get(s, keys[i]) ?: "", " ,;[]");
+        VEC_EACH (host, &hosts) {
+                if (strchr(*host, ':') == strrchr(*host, ':')) /* a port, if any */
+                        *strchrnul(*host, ':') = '\0';
+                if (knock_leaves_from(*host, from))
+                        return true;
+        }
+        return false;
+}
+
+static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link)
+{
+        static const char remedy[] = "add a second link with pvecm link add";
+        const Config *config = d->core->config;
+
+        if (migrates_on_link)
+                doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (storage_config_is_enabled_on(s, d->core->node) && is_reached_from(s, self->ip))
+                        doctor_row(d, "info", "LINK_SHARED", s->id, remedy,
+                                   "Corosync's only link also carries storage '%s'", s->id);
+        }
+}
+
+void check_network(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList networks = STRLIST_INIT;
+        AUTO_JSON *options = NULL;
+        const Member *self;
+        bool migrates_on_link;
+        size_t n = 0;
+
+        (void) membership_get_members(d->core->members, &n);
+        if (n < 2 || !membership_is_quorate(d->core->members))
+                return;
+        if (domain_has_hook(d->core) || !d->skips_shared)
+                (void) job_read_options(d->job, &options, &why);
+        (void) strlist_split(&networks, json_get_string(json_get(options, "migration"), "network") ?: "", " ");
+        self = membership_find(d->core->members, d->core->node);
+        if (!self)
+                return;
+        /* Without a network of their own, ours use the first link. Proxmox VE's use the address of the node's name. */
+        migrates_on_link = networks.n > 0 ? networks_have(&networks, self->ip) : domain_has_hook(d->core);
+        if (!self->other_ips[0][0])
+                check_only_link(d, self, migrates_on_link);
+        if (check_ports(d, migrates_on_link, &why) < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+        check_latency(d);
+}

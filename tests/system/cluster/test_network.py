@@ -1,0 +1,45 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What the doctor says about the network between two nodes."""
+import os
+import subprocess
+import sys
+import unittest
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from cluster import ClusterTest, cluster_is_possible
+from harness import main, run, wait_until
+
+LISTENER = "import select, socket; s = socket.create_server(('', 21064)); print(flush=True); input(); print(len(select.select([s], [], [], 0)[0]))"
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+class Network(ClusterTest):
+    n_nodes = 2
+
+    def found(self, code):
+        return [row["summary"] for row in self.nodes[0].d.get("/nodes/n1/doctor") if row["code"] == code]
+
+    def test_a_blocked_port_is_found_without_a_connection_to_it(self):
+        n1, n2 = self.start_all()
+        os.makedirs(n1.root + "/sys/kernel/dlm")
+        self.assertEqual(self.found("PORT_BLOCKED"), [], "nothing has to listen")
+        with subprocess.Popen([*n2.inside("true"), sys.executable, "-c", LISTENER], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as dlm:
+            dlm.stdout.readline()
+            self.assertEqual(self.found("PORT_BLOCKED"), [])
+            self.assertEqual(dlm.communicate(b"\n")[0], b"0\n")
+        run("ip", "-n", n2.netns, "rule", "add", "ipproto", "tcp", "sport", "21064", "blackhole")
+        self.assertEqual(self.found("PORT_BLOCKED"), ["TCP port 21064 of node 'n2' can't be reached; it is needed for DLM's locks"])
+
+    def test_other_traffic_on_the_only_link_is_named(self):
+        n1, n2 = self.start_all()
+        n1.d.pvesm("option", "set", "--migration", "secure,network=10.78.0.0/24")
+        self.assertEqual(self.found("LINK_SHARED"), [])
+        n1.d.pvesm("option", "set", "--migration", "secure,network=10.77.0.0/24")
+        with open(self.shared + "/storage.cfg", "a", encoding="utf-8") as f:
+            f.write("".join(f"\npbs: {name}\n\tdatastore d\n\tserver {ip}\n" for name, ip in (("near", n2.ip), ("apart", "127.0.0.1"))))
+        wanted = [f"Corosync's only link also carries {what}" for what in ("migrations", "storage 'near'")]
+        wait_until(lambda: self.found("LINK_SHARED") == wanted, "both are reported")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
