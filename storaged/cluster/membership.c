@@ -80,13 +80,23 @@ static bool is_reported(const Membership *m, const Member *n)
         return false;
 }
 
+/* The quorum device counts only while there is a node that it could give its votes to instead. */
+uint64_t membership_get_majority(const Membership *m)
+{
+        bool has_off = false, has_rival = false;
+        uint64_t all = 0;
+
+        VEC_EACH (n, &m->list.nodes) {
+                all += n->is_confirmed_off ? 0 : n->votes;
+                has_off |= n->is_confirmed_off;
+                has_rival |= !n->is_confirmed_off && !n->is_local;
+        }
+        return (all + (has_off && !has_rival ? 0 : m->list.device_votes)) / 2 + 1;
+}
+
 static bool is_most(const Membership *m, uint64_t votes)
 {
-        uint64_t all = m->list.device_votes;
-
-        for (size_t i = 0; i < m->list.nodes.n; i++)
-                all += m->list.nodes.items[i].votes;
-        return 2 * votes > all;
+        return votes >= membership_get_majority(m);
 }
 
 static void on_beat(void *userdata, const PulseBeat *beat);
@@ -120,6 +130,7 @@ static void membership_tell(Membership *m)
 
                 /* Whoever reads this is talking to the local node. */
                 n->is_online = n->is_local || (!m->is_silent && is_reported(m, n));
+                n->is_confirmed_off &= !n->is_online;
         }
         is_majority = membership_is_majority(m);
         for (size_t i = 0; i < m->list.nodes.n; i++)
@@ -128,7 +139,16 @@ static void membership_tell(Membership *m)
                 m->fn(m->userdata);
 }
 
-/* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */
+void membership_set_confirmed_off(Membership *m, const char *name, bool is_off)
+{
+        Member *n = (Member *) membership_find(m, name);
+
+        if (!n || n->is_online || n->is_confirmed_off == is_off)
+                return;
+        n->is_confirmed_off = is_off;
+        membership_tell(m);
+}
+
 static void on_beat(void *userdata, const PulseBeat *beat)
 {
         Membership *m = userdata;
@@ -136,7 +156,7 @@ static void on_beat(void *userdata, const PulseBeat *beat)
 
         m->is_silent = !beat;
         m->is_pulse_majority = beat && beat->is_quorate && is_most(m, beat->threshold);
-        if (m->is_pulse_majority || (beat && beat->is_quorate && is_most(m, beat->votes)))
+        if (pulse_beat_is_majority(beat, membership_get_majority(m)))
                 m->pulse_usec = beat->usec;
         if (m->is_silent != was_silent)
                 log_warning("cluster: %s", beat ? "Corosync delivers messages again"
@@ -199,8 +219,10 @@ static void on_list(void *userdata, const MemberList *list)
         qsort(next.nodes.items, next.nodes.n, sizeof(next.nodes.items[0]), compare_ids);
         for (size_t i = 0; i < next.nodes.n; i++)
                 for (size_t k = 0; k < m->list.nodes.n; k++)
-                        if (m->list.nodes.items[k].id == next.nodes.items[i].id)
+                        if (m->list.nodes.items[k].id == next.nodes.items[i].id) {
                                 next.nodes.items[i].gone_usec = m->list.nodes.items[k].gone_usec;
+                                next.nodes.items[i].is_confirmed_off = m->list.nodes.items[k].is_confirmed_off;
+                        }
         VEC_DEINIT(&m->list.nodes);
         m->list = next;
         m->has_list = true;

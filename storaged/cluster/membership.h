@@ -24,6 +24,7 @@ typedef struct Member {
         char ip[64]; /* numeric, of the first ring; "": unknown */
         char other_ips[MEMBER_LINKS_MAX - 1][64];
         bool is_online, is_local;
+        bool is_confirmed_off;
         uint64_t gone_usec; /* CLOCK_MONOTONIC; since then offline without a break while we were the majority; or 0 */
 } Member;
 
@@ -51,6 +52,10 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err);
  * expected votes, both sides of a split have one.
  */
 bool membership_is_majority(const Membership *m);
+/* The votes that this takes. */
+uint64_t membership_get_majority(const Membership *m);
+/* Whether an administrator has confirmed that it is off. Then a majority does without it, until it is online again. */
+void membership_set_confirmed_off(Membership *m, const char *name, bool is_off);
 /* The option of corosync.conf by which both sides of a split can be quorate, or NULL. */
 const char *membership_get_split_option(const Membership *m);
 

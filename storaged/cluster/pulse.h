@@ -16,6 +16,12 @@ typedef struct PulseBeat {
         uint32_t threshold; /* the votes that make a quorum now */
 } PulseBeat;
 
+/* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */
+static inline bool pulse_beat_is_majority(const PulseBeat *beat, uint64_t majority)
+{
+        return beat && beat->is_quorate && (beat->votes >= majority || beat->threshold >= majority);
+}
+
 /* `beat` NULL: there has been none for the time that pulse_new() was given. It may free the pulse. */
 typedef void (*pulse_fn)(void *userdata, const PulseBeat *beat);
 

@@ -122,7 +122,7 @@ static void on_beat(void *userdata, const PulseBeat *beat)
 {
         Guard *g = userdata;
 
-        if (!beat || !beat->is_quorate)
+        if (!pulse_beat_is_majority(beat, g->state.majority))
                 return;
         /* If this process has stalled, a pause that was due must not be skipped. */
         if (now_usec() > g->rules.pulse_usec + HA_PULSE_AGE_MAX_USEC)

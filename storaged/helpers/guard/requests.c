@@ -180,6 +180,9 @@ static int carry_out(Guard *g, GuardRequest *q, int *passed, struct storaged_err
         case GUARD_OP_SET_FENCEABLE:
                 g->state.can_be_fenced = q->can_be_fenced;
                 return 0;
+        case GUARD_OP_SET_MAJORITY:
+                g->state.majority = q->majority;
+                return 0;
         case GUARD_OP_RESUME:
                 return resume(g, q, err);
         case GUARD_OP_CONDEMN:

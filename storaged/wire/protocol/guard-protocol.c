@@ -14,7 +14,7 @@ static const char *const op_names[GUARD_OP_MAX] = {
         [GUARD_OP_RETIRE] = "retire", [GUARD_OP_SET_FENCEABLE] = "set-fenceable",
         [GUARD_OP_RESUME] = "resume", [GUARD_OP_CONDEMN] = "condemn",
         [GUARD_OP_ADMIT] = "admit",   [GUARD_OP_NAME] = "name",
-        [GUARD_OP_FORGET] = "forget",
+        [GUARD_OP_FORGET] = "forget", [GUARD_OP_SET_MAJORITY] = "set-majority",
 };
 
 const JsonField guard_guest_fields[] = {
@@ -27,6 +27,7 @@ const JsonField guard_state_fields[] = {
         JSON_BOOL(GuardState, is_in_charge, "in-charge", JSON_REQUIRED),
         JSON_STRING(GuardState, device, "device"),
         JSON_UINT(GuardState, timeout_s, "timeout", JSON_REQUIRED),
+        JSON_UINT(GuardState, majority, "majority"),
         JSON_BOOL(GuardState, is_paused, "paused", JSON_REQUIRED),
         JSON_BOOL(GuardState, is_condemned, "condemned", JSON_ALWAYS),
         JSON_BOOL(GuardState, can_be_fenced, "fenceable", JSON_ALWAYS),
@@ -40,6 +41,7 @@ const JsonField guard_request_fields[] = {
         JSON_UINT(GuardRequest, timeout_s, "timeout"),
         JSON_BOOL(GuardRequest, can_be_fenced, "fenceable"),
         JSON_UINT(GuardRequest, asked_usec, "asked"),
+        JSON_UINT(GuardRequest, majority, "majority"),
         JSON_STRUCT(GuardRequest, guest, "guest", guard_guest_fields),
         { 0 },
 };

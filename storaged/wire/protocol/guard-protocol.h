@@ -25,6 +25,7 @@ typedef struct GuardState {
         bool is_in_charge;  /* of the watchdog, armed or not: storaged leaves the device alone */
         char *device;       /* below the root */
         unsigned timeout_s; /* as the driver has set it; 0: disarmed */
+        uint64_t majority;  /* the votes that a pulse needs; 0: any quorum will do */
         bool is_paused, is_condemned, can_be_fenced;
         VEC(GuardGuest) guests;
 } GuardState;
@@ -40,6 +41,7 @@ enum guard_op {
         GUARD_OP_ADMIT,
         GUARD_OP_NAME,
         GUARD_OP_FORGET,
+        GUARD_OP_SET_MAJORITY,
         GUARD_OP_MAX,
 };
 
@@ -48,7 +50,7 @@ typedef struct GuardRequest {
         char *device;
         unsigned timeout_s;
         bool can_be_fenced;
-        uint64_t asked_usec;
+        uint64_t asked_usec, majority;
         GuardGuest guest;
 } GuardRequest;
 

@@ -274,6 +274,30 @@ class ShortOutage(Case):
         self.assertIs(self.manager(), manager)
 
 
+class Outages(Case):
+    def wait_fenceable(self, n):
+        self.wait(lambda: json.loads(Path(n.root, "run/storaged-guard/state.json").read_text())["fenceable"], "the guard would only pause")
+
+    def force_quorum(self, n):
+        self.wait(lambda: not n.quorate(), "the quorum is lost")
+        run(*n.in_network(), "corosync-quorumtool", "-e", "1", check=False)
+
+    def test_the_last_node_pauses_despite_a_forced_quorum_and_recovers_all_after_confirm_off(self):
+        self.add_guests(has_volume=False, web=self.n1, db=self.n3)
+        self.wait_fenceable(self.n3)
+        pid = self.n3.pid_of("db")
+        self.n3.wait_unlocked()
+        self.n1.lose_power()
+        self.n2.lose_power()
+        self.force_quorum(self.n3)
+        self.wait(self.n3.is_writable, "n3 has quorum")
+        self.ha("confirm-off", "n1")
+        self.wait(lambda: not self.n3.runs("db"), "one of two nodes is no majority")
+        self.ha("confirm-off", "n2")
+        self.wait_runs("web", self.n3)
+        self.assertEqual((self.wait_runs("db", self.n3).pid_of("db"), self.resets), (pid, []))
+
+
 class Requests(Case):
     def test_failed_starts_end_in_the_state_error_and_fence_nobody(self):
         self.add_guests(web=self.n1)

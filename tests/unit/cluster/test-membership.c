@@ -300,6 +300,14 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
         beat(f->m, &(PulseBeat) { 99, true, 2, 1 });
         events.quorum(events.userdata, true, online, 1); /* the votes of that beat are outdated at once */
         assert_false(membership_is_majority(f->m));
+        membership_set_confirmed_off(f->m, "n1", true);
+        assert_false(membership_is_majority(f->m));
+        membership_set_confirmed_off(f->m, "n3", true);
+        give_list(3);
+        assert_true(membership_is_majority(f->m));
+        events.quorum(events.userdata, true, online, 2); /* n3 was switched on after all */
+        events.quorum(events.userdata, true, online, 1);
+        assert_false(membership_is_majority(f->m));
 }
 
 static void options_that_allow_two_quorums_are_named(void **state)

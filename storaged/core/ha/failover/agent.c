@@ -380,7 +380,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         if (r >= 0)
                 r = update_all(c, a, &s) < 0 ? error_oom(err) : recall_answers(j, a, err);
         if (r >= 0)
-                r = job_ha_own_node_keep(j, &s, err);
+                r = job_ha_own_node_check_majority(j, &s, err) ?: job_ha_own_node_keep(j, &s, err);
         if (r != -ECANCELED && a->has_answers)
                 drive_all(c, a, r > 0 ? &s : NULL);
         if (r > 0)

@@ -99,6 +99,27 @@ static unsigned choose_timeout(const Core *c, const FencingOptions *o)
         return o->watchdog_s > least_s ? o->watchdog_s : least_s;
 }
 
+int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        GuardRequest q = { .op = GUARD_OP_SET_MAJORITY };
+        Core *c = job_get_core(j);
+
+        for (int i = 0; i < s->policy.n_nodes; i++)
+                membership_set_confirmed_off(c->members, s->policy.nodes[i], ha_node_is_confirmed_off(&s->nodes[i]));
+        /* Neither of two nodes can recover the other's guests, so each may keep its own running. */
+        if (!str_eq(membership_get_split_option(c->members), "two_node"))
+                q.majority = membership_get_majority(c->members);
+        if (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.majority != q.majority)
+                (void) job_guard_call(j, &q, -EBADF, NULL, &ignored); /* an earlier release's guard lacks this call */
+        if (q.majority == 0 || membership_is_majority(c->members))
+                return 0;
+        return error_set(
+                err, -EROFS,
+                "this quorum is no majority: switch the missing nodes off, and run ha-manager confirm-off for each");
+}
+
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };

@@ -3,6 +3,8 @@
 /* This node's own record: it joins, returns, and shuts down. */
 #include "core/ha/store/store.h"
 
+/* Fails unless the quorum is a majority of the nodes that are not confirmed off. Tells the guard how many that are. */
+int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_error *err);
 /* Joins if `s` shows a need to. 1: the node may work on its guests by `s`; 0: not now. */
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err);
 /* Without quorum: reboots a paused node that could never join again. */

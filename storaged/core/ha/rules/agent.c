@@ -54,6 +54,11 @@ void ha_node_note_off(HaNodeRecord *n, uint64_t fences)
         n->number++;
 }
 
+bool ha_node_is_confirmed_off(const HaNodeRecord *n)
+{
+        return n->state == HA_NODE_DOWN && n->proof == HA_PROOF_CONFIRMED;
+}
+
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry)
 {
         if (n->state == HA_NODE_DOWN || n->state == HA_NODE_LEFT)

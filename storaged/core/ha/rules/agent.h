@@ -27,6 +27,9 @@ void ha_node_leave(HaNodeRecord *n);
 /* For the manager: the power agent has reported `off`. `fences` is the record's from before it was called. */
 void ha_node_note_off(HaNodeRecord *n, uint64_t fences);
 
+/* Whether a majority does without the node's votes. One that a power agent has switched off is switched on again. */
+bool ha_node_is_confirmed_off(const HaNodeRecord *n);
+
 /* --- a resource */
 
 enum ha_copy {

@@ -133,8 +133,7 @@ int ha_command_confirm_off(const HaCluster *c, int node, HaDecision *ret, struct
         n = &ret->nodes[node];
         if (n->state != HA_NODE_DOWN)
                 ha_node_set_down(n);
-        if (n->proof == HA_PROOF_NONE || n->proof == HA_PROOF_WATCHDOG)
-                n->proof = HA_PROOF_CONFIRMED;
+        n->proof = HA_PROOF_CONFIRMED;
         ha_decision_finish(ret, c);
         return 0;
 }
