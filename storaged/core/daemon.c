@@ -52,6 +52,7 @@
 #include "core/guest/follow.h"
 #include "core/guest/pauses.h"
 #include "core/guest/resume.h"
+#include "core/ha/failover/suspend.h"
 #include "core/hook/event.h"
 #include "core/job/aside.h"
 #include "core/ha/store/store.h"
@@ -142,6 +143,7 @@ static const Duty *const duties[] = {
         &thin_duty,             /* core/thin/watch.c */
         &ha_agent_duty,         /* core/ha/failover/agent.c */
         &ha_can_fence_duty,     /* core/ha/failover/can-fence.c */
+        &ha_suspend_duty,       /* core/ha/failover/suspend.c */
         &ha_tickets_duty,       /* core/ha/failover/disks.c */
         NULL,
 };

@@ -346,6 +346,7 @@ static bool shut_down(World *w, int node)
                 return true;
         VEC_EACH (g, &w->guests)
                 kill_copy(&g->copies[node]);
+        n->guard.timeout_s = 0;
         if (has_files && n->has_joined)
                 ha_node_leave(&n->record);
         else if (w->now < n->stopping_usec + LEAVE_PATIENCE_USEC)

@@ -54,8 +54,11 @@ static void look_at_node(World *w, int viewer, int node, HaNodeFacts *f)
                              .is_fence_complete = true,
                              .has_power_agent = n->has_power_agent,
                              .has_locks = n->has_locks,
+                             .is_idle = true,
                              .memory = n->memory,
                              .votes = 1 };
+        VEC_EACH (g, &w->guests)
+                f->is_idle &= g->copies[node].state == HA_COPY_NONE;
         for (int i = 0; i < w->n_storages; i++) {
                 f->is_fenced |= (w->storages[i].fenced & ha_node_bit(node)) != 0;
                 f->is_fence_complete &= !(w->storages[i].can_fence & ~w->storages[i].fenced & ha_node_bit(node));

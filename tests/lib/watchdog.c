@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * For LD_PRELOAD: a plain file serves as a watchdog device, and grows by one byte whenever it is fed. While the file is
- * executable, the device has a pretimeout; with the sticky bit, that can't be turned off.
+ * executable, the device has a pretimeout; with the sticky bit, that can't be turned off. With the set-user-ID bit,
+ * another program has the device.
  */
+#include <errno.h>
 #include <linux/watchdog.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
@@ -16,6 +18,10 @@ int ioctl(int fd, unsigned long request, ...)
         struct stat st;
         int *argument;
 
+        if (request == WDIOC_SETTIMEOUT && fstat(fd, &st) == 0 && st.st_mode & S_ISUID) {
+                errno = EBUSY;
+                return -1;
+        }
         if (request == WDIOC_SETTIMEOUT) /* after each open: a watchdog that is armed again must grow, too */
                 return lseek(fd, 0, SEEK_END) < 0 ? -1 : 0;
         if (request == WDIOC_KEEPALIVE)

@@ -8,6 +8,7 @@
 #include "core/fencing/fence-node.h"
 #include "core/fencing/fence-status.h"
 #include "core/fencing/step.h"
+#include "core/ha/failover/setup.h"
 #include "core/nodes/nodes.h"
 #include "wire/json.h"
 
@@ -21,7 +22,7 @@ static int run_set_mode(Job *j, void *data, json_object **ret, struct storaged_e
         const Request *r = data;
 
         (void) ret;
-        return node_check_quorum(r->core, NULL, err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
+        return node_check_quorum(r->core, NULL, err) ?: job_ha_check_fencing_mode(j, request_get(r, "mode"), err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
 }
 
 static void set_mode(Request *r)

@@ -2,9 +2,11 @@
 /* The agent of high availability on one node. */
 #include "api/request.h"
 #include "api/route.h"
+#include "base/macro.h"
 #include "core/guest/follow.h"
 #include "core/ha/failover/adopt.h"
 #include "core/ha/failover/agent.h"
+#include "core/ha/failover/own-node.h"
 
 static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
@@ -40,6 +42,35 @@ static void shut_down(Request *r)
         ha_agent_shut_down(r->core, phase, request_on_reply, r);
 }
 
+static int run_join(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int result = job_ha_node_join(j, request_get(r, "member"), request_get(r, "boot"),
+                                      (unsigned) params_get_int(&r->params, "watchdog", 0), err);
+
+        if (result < 0)
+                return result;
+        *ret = json_object_new_object();
+        return json_add_bool01(*ret, "up", result == HA_JOIN_RESUME) < 0 ? error_oom(err) : 0;
+}
+
+static void join(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { "hajoin", request_get(r, "member"), .run = run_join, .data = r },
+                  request_on_reply, r);
+}
+
+static const ParamSpec join_params[] = {
+        { .name = "member", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The node that joins." },
+        { .name = "boot", .flags = PARAM_REQUIRED, .max_length = 36, .description = "Its boot id." },
+        { .name = "watchdog",
+          .type = PARAM_INTEGER,
+          .flags = PARAM_REQUIRED,
+          .max = 3600,
+          .description = "The timeout of its watchdog, in seconds." },
+        { 0 },
+};
+
 static const ParamSpec gate_params[] = {
         { .name = "domain", .max_length = 1024, .description = "The name of a libvirt domain." },
         { .name = "unit", .max_length = 255, .description = "Or that of a systemd unit." },
@@ -69,6 +100,9 @@ const Route ha_agent_routes[] = {
         { "POST", "/nodes/{node}/ha-adopt", adopt_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Checks that a guest of this node can fail over, and turns its autostart off.",
           .handler = adopt },
+        { "POST", "/nodes/{node}/ha-join", join_params, .permission = PERMIT_NODES,
+          .description = "Records the return of another node, which can't write to the cluster directory.",
+          .handler = join },
         { "POST", "/nodes/{node}/ha-shutdown", shutdown_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Announces that this node shuts down. It starts no HA guest until its next boot.",
           .handler = shut_down },

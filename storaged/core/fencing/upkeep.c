@@ -44,9 +44,10 @@ typedef struct Fencing {
         Watchdog *watchdog;
         bool is_guarded; /* storaged-guard is in charge of the watchdog */
         bool is_guard_armed;
-        bool is_recorded;     /* the cluster has this node's present record */
-        json_object *fenced;  /* as it was read last */
-        json_object *dropped; /* its entries that this node made without a majority, and that have vanished; or NULL */
+        bool is_watchdog_busy; /* another program has it */
+        bool is_recorded;      /* the cluster has this node's present record */
+        json_object *fenced;   /* as it was read last */
+        json_object *dropped;  /* its entries that this node made without a majority, and that have vanished; or NULL */
         char key[ROSTER_KEY_SIZE];
         Uevents *paths;
         sd_event_source *addresses;
@@ -415,9 +416,11 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
         if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
                 f->watchdog = watchdog_free(f->watchdog);
         f->options = *o;
+        f->is_watchdog_busy = false;
         if (r >= 0 && is_wanted && !f->watchdog && !f->is_guarded &&
             (is_promised || membership_is_majority(f->core->members))) {
                 r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+                f->is_watchdog_busy = r == -EBUSY;
                 duty_want(f->core, &probe_duty, 0);
         }
         if (f->watchdog)
@@ -540,6 +543,14 @@ static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };
 bool fencing_is_automatic(const Core *c)
 {
         return c->fencing && c->fencing->options.is_automatic;
+}
+
+bool fencing_is_watchdog_busy(Core *c)
+{
+        if (!c->fencing || !c->fencing->is_watchdog_busy)
+                return false;
+        duty_want(c, &fencing_duty, 0);
+        return true;
 }
 
 int fencing_get_watchdog_fd(const Core *c)

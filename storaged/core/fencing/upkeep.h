@@ -16,3 +16,5 @@ bool fencing_is_automatic(const Core *c);
 int fencing_get_watchdog_fd(const Core *c);
 /* storaged-guard may have taken the watchdog, or given it back. */
 void fencing_follow_guard(Core *c);
+/* Whether another program had the watchdog at the last try to arm it. If so, that is tried again now. */
+bool fencing_is_watchdog_busy(Core *c);

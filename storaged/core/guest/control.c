@@ -15,7 +15,7 @@ static const struct {
 } reasons[] = {
         [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
         [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_LOAN] = { "paused", 1 },
-        [PAUSE_MIGRATION] = { "paused", 60 },
+        [PAUSE_MIGRATION] = { "paused", 60 },  [PAUSE_FREEZE] = { "paused", 1 },
 };
 
 void guest_control_deinit(GuestControl *c)

@@ -12,6 +12,7 @@ enum pause_reason {
         PAUSE_SNAPSHOT,
         PAUSE_LOAN,
         PAUSE_MIGRATION,
+        PAUSE_FREEZE,
 };
 
 /* Set the first three members. */

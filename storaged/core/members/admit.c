@@ -186,6 +186,8 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                  a->name);
         if (r >= 0)
                 r = drop_fence_device(j, a, err);
+        if (r >= 0 && !old) /* HA would apply the proofs about a former node of this name to the new one */
+                r = job_record_remove(j, RECORD_HA_NODE, a->name, NULL, err);
         return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
 

@@ -169,7 +169,7 @@ static int open_files(Guard *g, struct storaged_error *err)
                 return error_set(err, -errno, "can't open %s: %m", path);
         if (flock(g->directory, LOCK_EX | LOCK_NB) < 0)
                 return error_set(err, -errno, "another storaged-guard is running in %s", path);
-        g->pulse_file = openat(g->directory, "pulse", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        g->pulse_file = openat(g->directory, basename(GUARD_PULSE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         return g->pulse_file < 0 ? error_set(err, -errno, "can't open %s/pulse: %m", path) : 0;
 }
 

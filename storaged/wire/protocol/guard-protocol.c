@@ -18,9 +18,13 @@ static const char *const op_names[GUARD_OP_MAX] = {
 };
 
 const JsonField guard_guest_fields[] = {
-        JSON_STRING(GuardGuest, id, "id", JSON_REQUIRED), JSON_INT(GuardGuest, pid, "pid"),
-        JSON_UINT(GuardGuest, started, "started"),        JSON_STRING(GuardGuest, cgroup, "cgroup"),
-        JSON_BOOL(GuardGuest, is_starting, "starting"),   { 0 },
+        JSON_STRING(GuardGuest, id, "id", JSON_REQUIRED),
+        JSON_INT(GuardGuest, pid, "pid"),
+        JSON_UINT(GuardGuest, started, "started"),
+        JSON_STRING(GuardGuest, cgroup, "cgroup"),
+        JSON_BOOL(GuardGuest, is_starting, "starting"),
+        JSON_STRING(GuardGuest, suspended, "suspended"),
+        { 0 },
 };
 
 const JsonField guard_state_fields[] = {

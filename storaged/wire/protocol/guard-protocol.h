@@ -10,6 +10,7 @@
 #define GUARD_DIRECTORY "/run/storaged-guard"
 #define GUARD_SOCKET GUARD_DIRECTORY "/socket"
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
+#define GUARD_PULSE GUARD_DIRECTORY "/pulse" /* HaGuard.pulse_usec */
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
 /* A guest is a process, or a whole control group. */
@@ -19,6 +20,7 @@ typedef struct GuardGuest {
         uint64_t started; /* of that process, as in /proc/PID/stat; the guard fills it in */
         char *cgroup;     /* as systemd names it, "/system.slice/web.service"; or NULL */
         bool is_starting; /* it was admitted, and has not been named since */
+        char *suspended;  /* the UUID of a domain that storaged has paused ahead of a freeze, and has to resume */
 } GuardGuest;
 
 typedef struct GuardState {

@@ -5,14 +5,15 @@ import fcntl
 import json
 import os
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from hacase import PATIENCE, HaCase, process_state
+from hacase import PATIENCE, HaCase, HaNode, process_state
 from harness import main, run
-from qemuguest import counts, numbers
+from qemuguest import QEMU, counts, numbers
 
 
 class Case(HaCase):
@@ -196,6 +197,7 @@ class Faults(Case):
 
     def test_a_node_that_fails_three_times_in_an_hour_stays_in_maintenance(self):
         self.add_guests(web=self.n1)
+        self.n3.d.pvesm("activate", self.n3.d.alloc("shared", 200, size="1M"))  # or nobody would wait for it
         for fences in (1, 2, 3):
             self.assertFalse(self.node_record(self.n3).get("maintenance"))
             self.n3.lose_power()
@@ -274,13 +276,20 @@ class ShortOutage(Case):
         self.assertIs(self.manager(), manager)
 
 
+class SmallNode(HaNode):
+    def __init__(self, lab, number):
+        super().__init__(lab, number)
+        os.makedirs(self.root + "/var", exist_ok=True)
+        run("mount", "-t", "tmpfs", "-o", "size=32m", "none", self.root + "/var")
+        lab.addCleanup(run, "umount", "-l", self.root + "/var")
+
+
 class Outages(Case):
+    node_class = SmallNode
+    fence_delay_s = 8
+
     def wait_fenceable(self, n):
         self.wait(lambda: json.loads(Path(n.root, "run/storaged-guard/state.json").read_text())["fenceable"], "the guard would only pause")
-
-    def force_quorum(self, n):
-        self.wait(lambda: not n.quorate(), "the quorum is lost")
-        run(*n.in_network(), "corosync-quorumtool", "-e", "1", check=False)
 
     def test_the_last_node_pauses_despite_a_forced_quorum_and_recovers_all_after_confirm_off(self):
         self.add_guests(has_volume=False, web=self.n1, db=self.n3)
@@ -289,13 +298,81 @@ class Outages(Case):
         self.n3.wait_unlocked()
         self.n1.lose_power()
         self.n2.lose_power()
-        self.force_quorum(self.n3)
+        self.wait(lambda: not self.n3.quorate(), "the quorum is lost")
+        run(*self.n3.in_network(), "corosync-quorumtool", "-e", "1", check=False)
         self.wait(self.n3.is_writable, "n3 has quorum")
         self.ha("confirm-off", "n1")
         self.wait(lambda: not self.n3.runs("db"), "one of two nodes is no majority")
         self.ha("confirm-off", "n2")
         self.wait_runs("web", self.n3)
         self.assertEqual((self.wait_runs("db", self.n3).pid_of("db"), self.resets), (pid, []))
+
+    def test_a_lost_node_is_left_alone_if_nobody_waits_for_it(self):
+        self.add_guests(web=self.n1)
+        self.wait_fenceable(self.n3)
+        self.n3.wait_unlocked()
+        self.n3.stop_network()
+        self.wait(lambda: self.n1.online() == ["n1", "n2"], "n3 is lost")
+        size, number = self.n1.watchdog.stat().st_size, self.node_record(self.n3)["number"]
+        self.wait(lambda: self.n1.watchdog.stat().st_size > size + 4 * (self.watchdog_s + 4), "the time of a failover has passed")
+        self.n3.start_network()
+        self.wait(lambda: self.node_record(self.n3).get("number", 0) > number, "n3 has joined again")
+        self.assertEqual((self.node_record(self.n3).get("fences"), self.resets), (None, []))
+
+    def test_a_node_with_a_full_disk_thaws_its_guests(self):
+        self.add_guests(has_volume=False, web=self.n3)
+        self.wait_fenceable(self.n3)
+        pid = self.n3.pid_of("web")
+        run("dd", "if=/dev/zero", f"of={self.n3.root}/var/filler", "bs=4096", check=False)
+        self.wait(lambda: not self.n3.is_writable(), "n3 can't write")
+        for n in self.nodes:
+            n.stop_network()
+        self.wait(lambda: not self.running("web"), "the guest is paused")
+        for n in self.nodes:
+            n.start_network()
+        self.assertEqual((self.wait_runs("web", self.n3).pid_of("web"), self.resets), (pid, []))
+
+    def test_a_busy_watchdog_and_manual_fencing_are_refused(self):
+        self.make_unit("web", False)
+        self.n2.watchdog.chmod(0o4600)
+        self.n2.d.stop()
+        self.n2.start()
+        self.wait(lambda: "another program uses the watchdog of node 'n2'" in str(self.n1.d.get("/cluster/ha/plan")), "it is noticed")
+        self.cli_refused(self.n1.d.pvesm("ha", "add", "unit:web", check=False), text="another program")
+        self.n2.watchdog.chmod(0o600)
+        self.wait(lambda: self.n1.d.pvesm("ha", "add", "unit:web", check=False).rc == 0, "it is free again")
+        self.wait_runs("web", *self.nodes)
+        self.cli_refused(self.n1.d.pvesm("fencing", "set", "--mode", "manual", check=False), text="disarm-ha")
+        self.ha("crm-command", "disarm-ha", "freeze")
+        self.n1.d.pvesm("fencing", "set", "--mode", "manual")
+
+    def test_all_nodes_shut_down_together_and_return_with_the_same_boot_id(self):
+        self.add_guests(web=self.n3)
+        other = self.enterContext(subprocess.Popen([QEMU, "-M", "none", "-nodefaults", "-display", "none", "-pidfile", self.n1.root + "/other.pid"],
+                                                   env=dict(os.environ, STORAGED_ROOT=self.n1.root)))
+        self.addCleanup(other.kill)
+        self.wait(Path(self.n1.root, "other.pid").exists, "a guest outside HA runs")
+        for n in self.nodes:
+            n.d.pvesm("ha-shutdown", "reboot")
+        task = "/nodes/n1/tasks/" + self.n1.d.post("/nodes/n1/ha-shutdown", phase="leave") + "/status"
+        self.n2.d.post("/nodes/n2/ha-shutdown", phase="leave")
+        self.wait(lambda: all(n.watchdog.read_bytes().endswith(b"V") for n in (self.n1, self.n2)), "both are disarmed")
+        self.assertEqual(self.n1.d.get(task)["status"], "running", "n3 needs its vote")
+        self.n3.d.pvesm("ha-shutdown", "leave")
+        self.wait(lambda: self.n1.d.get(task).get("exitstatus") == "OK", "n1 goes on")
+        for n in self.nodes:
+            n.d.stop()
+            n.start()
+        self.wait_runs("web", self.n3)
+        self.assertEqual(([self.node_record(n).get("fences") for n in self.nodes], self.resets), ([None] * 3, []))
+
+    def test_a_node_without_quorum_disarms_its_watchdog_at_the_end_of_a_shutdown(self):
+        self.add_guests(has_volume=False, web=self.n3)
+        self.n3.d.pvesm("ha-shutdown", "reboot")
+        self.n3.stop_network()
+        self.wait(lambda: not self.n3.quorate(), "the quorum is lost")
+        self.n3.d.pvesm("ha-shutdown", "leave")
+        self.assertTrue(self.n3.watchdog.read_bytes().endswith(b"V"))
 
 
 class Requests(Case):

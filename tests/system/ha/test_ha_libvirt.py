@@ -3,6 +3,7 @@
 """High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
 import contextlib
 import os
+import re
 import signal
 import sys
 import time
@@ -46,6 +47,26 @@ class Libvirt(LibvirtCase):
     def add_storage(self, name):
         Path(self.tmp, name).mkdir()
         self.n1.d.post("/storage", type="dir", storage=name, path=os.path.join(self.tmp, name), shared=1, content="images")
+
+    def edit(self, n, pattern, text):
+        xml = Path(self.tmp, "edited.xml")
+        xml.write_text(re.sub(pattern, text, n.virsh("dumpxml", "--inactive", "web").out, flags=re.S))
+        n.virsh("define", xml)
+
+    def test_a_guest_with_a_watchdog_is_paused_before_it_is_frozen(self):
+        self.edit(self.n1, "<disk .*</disk>", "<watchdog model='ib700'/>")  # without a volume, n1 is not reset
+        Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 10\n")
+        self.ha("add", "vm:web")
+        self.wait(lambda: self.results(self.n1, "hastart"), "it runs")
+        for n in self.nodes:
+            n.stop_network()
+        self.wait(lambda: not self.n1.runs("web"), "it is frozen")
+        self.assertIn("<domstatus state='paused'", self.status(self.n1))
+        self.n1.d.kill()
+        self.n1.start()
+        for n in self.nodes:
+            n.start_network()
+        self.wait(lambda: "<domstatus state='running' reason='unpaused'" in self.status(self.n1), "it is resumed")
 
     def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
         self.use_qcow2()

@@ -111,7 +111,7 @@ static void the_gate_admits_only_the_owner_and_the_target(void **state)
         assert_false(ha_gate_admits(&r, &n, 2, HA_ENTRY_START));
 }
 
-static void a_node_that_has_left_returns_only_by_a_boot(void **state)
+static void a_soft_reboot_counts_as_a_boot(void **state)
 {
         HaNodeRecord n = { 0 };
 
@@ -119,8 +119,8 @@ static void a_node_that_has_left_returns_only_by_a_boot(void **state)
         assert_int_equal(ha_node_join(&n, "first", 15), HA_JOIN_RESUME);
         ha_node_begin_shutdown(&n, HA_POLICY_CONDITIONAL, true);
         ha_node_leave(&n);
-        assert_int_equal(ha_node_join(&n, "first", 15), HA_JOIN_LEFT);
-        assert_int_equal(ha_node_join(&n, "second", 15), HA_JOIN_RESUME);
+        assert_int_equal(ha_node_join(&n, "first", 15), HA_JOIN_RESUME);
+        assert_int_equal(n.boots, 2);
         assert_false(ha_node_is_stopping(&n));
 }
 
@@ -132,7 +132,7 @@ int main(void)
                 cmocka_unit_test(disarmed_it_pauses_nothing_and_condemned_it_kills),
                 cmocka_unit_test(the_timeout_must_outlast_corosync_by_four_seconds),
                 cmocka_unit_test(the_gate_admits_only_the_owner_and_the_target),
-                cmocka_unit_test(a_node_that_has_left_returns_only_by_a_boot),
+                cmocka_unit_test(a_soft_reboot_counts_as_a_boot),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

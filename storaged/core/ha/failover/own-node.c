@@ -9,15 +9,21 @@
 #include "core/config/options.h"
 #include "core/fencing/guard-watchdog.h"
 #include "core/fencing/roster.h"
+#include "core/guest/ha-volumes.h"
+#include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/can-fence.h"
 #include "core/ha/failover/resident.h"
+#include "core/ha/failover/suspend.h"
 #include "core/ha/rules/guard.h"
 #include "core/ha/store/fenceable.h"
 #include "core/members/services.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/held.h"
 #include "host/guest-process.h"
 
 #define REBOOT_TIMEOUT_S 30
+#define LINGER_USEC (120 * USEC_PER_SEC) /* less than the timeout of storaged-ha-leave.service */
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
 static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, struct storaged_error *err)
@@ -45,17 +51,58 @@ static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged
         return n;
 }
 
-static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
+int job_ha_node_join(Job *j, const char *node, const char *boot_id, unsigned watchdog_s, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = job_ha_store_lock(j, &s, err) ?: ha_locate_node(&s.policy, "member", node, err);
+        enum ha_join result;
         HaNodeRecord n;
-        int r = job_ha_store_lock(j, &s, err);
 
+        if (i < 0)
+                return i;
+        n = s.nodes[i];
+        result = ha_node_join(&n, boot_id, watchdog_s);
+        return (n.number == s.nodes[i].number ? 0 : job_ha_store_write_node(j, &s, i, &n, err)) ?: (int) result;
+}
+
+/* Returns an enum ha_join, or `failure` if no other node has written it. */
+static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int failure)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Core *c = job_get_core(j);
+        char timeout[16];
+
+        if (job_roster_load(j, &roster, &ignored) < 0)
+                return failure;
+        (void) snprintf(timeout, sizeof(timeout), "%u", watchdog_s);
+        for (size_t i = 0; i < roster.nodes.n; i++) {
+                const NodeCall call = {
+                        roster.nodes.items[i],
+                        "POST",
+                        { "ha-join" },
+                        .form = { { "member", c->node }, { "boot", a->boot_id }, { "watchdog", timeout } }
+                };
+                AUTO_JSON *answer = NULL;
+
+                if (!str_eq(call.node, c->node) && roster_is_online(c, call.node) &&
+                    job_node_call(j, &call, &answer, &ignored) >= 0)
+                        return json_get_bool(answer, "up", false) ? HA_JOIN_RESUME : HA_JOIN_WAIT;
+        }
+        return failure;
+}
+
+/* A node whose disk is full or broken can't write to the cluster directory, but its guests must thaw. */
+static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
+{
+        int r = job_ha_node_join(j, job_get_core(j)->node, a->boot_id, watchdog_s, err);
+
+        if (r == -ENOSPC || r == -EIO)
+                r = join_by_proxy(j, a, watchdog_s, r);
         if (r < 0)
                 return r;
-        n = s.nodes[s.self];
-        *ret = ha_node_join(&n, a->boot_id, watchdog_s);
-        return write_if_raised(j, &s, &n, err);
+        *ret = (enum ha_join) r;
+        return 0;
 }
 
 /*
@@ -127,7 +174,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         Core *c = job_get_core(j);
         HaAgent *a = c->ha_agent;
         const HaNodeRecord *n = &s->nodes[s->self];
-        bool is_this_boot = str_eq(n->boot_id, a->boot_id);
+        bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
         enum ha_join result = HA_JOIN_WAIT;
         unsigned wanted_s;
         int r = job_roster_load_as(j, true, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
@@ -136,7 +183,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
                 return r;
         wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &roster.options) : 0;
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
-        if (is_this_boot && (n->state == HA_NODE_LEFT || (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT)))
+        if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
                 return 0;
         if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused && a->armed_for_s == wanted_s &&
             n->watchdog_s == guard.timeout_s)
@@ -148,6 +195,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         if (result == HA_JOIN_RESUME) {
                 a->ask_storages_usec = 0;
                 duty_want(c, &ha_can_fence_duty, 0);
+                duty_want(c, &ha_suspend_duty, 0);
                 duty_want(c, &ha_agent_duty, 0);
         }
         return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
@@ -197,7 +245,8 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         VEC_EACH (g, &guard.guests) {
                 int i = ha_policy_find_resource(&s->policy, g->id);
 
-                if (r >= 0 && (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
+                if (r >= 0 && !g->suspended &&
+                    (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
                         r = job_guard_forget(j, g->id, err);
         }
         return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : r;
@@ -265,27 +314,91 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
         return r;
 }
 
-static int leave(Job *j, HaAgent *a, struct storaged_error *err)
+/* Other guests end with the node. But nothing may run on what HA is about to start elsewhere. 1: something may. */
+static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        const Core *c = job_get_core(j);
+        const Resident *resident;
+        int r;
+
+        if (find_active(a))
+                return 1;
+        if (!guest_process_any_qemu(c->paths.root))
+                return 0;
+        LIST_FOREACH (resident, &a->residents, entry)
+                if (resident->pid > 0)
+                        return 1;
+        r = job_held_volumes(j, c->node, &held, err);
+        for (size_t i = 0; r >= 0 && i < held.n; i++)
+                r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = held.items[i] }, &v, err);
+        return r < 0 ? r : v.ha_volumes.n > 0;
+}
+
+static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        AUTO(roster_deinit) Roster roster = { 0 };
-        const Core *c = job_get_core(j);
-        unsigned timeout_s;
         HaNodeRecord n;
         int r = job_ha_store_lock(j, &s, err);
 
         if (r < 0)
                 return r;
         n = s.nodes[s.self];
-        if (!str_eq(n.boot_id, a->boot_id) || !ha_node_is_stopping(&n))
+        if (str_eq(n.boot_id, a->boot_id))
+                ha_node_leave(&n);
+        return write_if_raised(j, &s, &n, err);
+}
+
+/* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. */
+static bool is_vote_needed(Job *j)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        const Membership *members = job_get_core(j)->members;
+        uint64_t staying = membership_get_device_votes(members);
+        bool is_any_stopping = false;
+        int none;
+
+        if (!membership_is_majority(members) || job_ha_store_load_one(j, "", &s, &none, &ignored) < 0)
+                return false;
+        for (int i = 0; i < s.policy.n_nodes; i++) {
+                const Member *m = membership_find(members, s.policy.nodes[i]);
+
+                if (!m || !m->is_online || m->is_local || s.nodes[i].state == HA_NODE_LEFT)
+                        continue;
+                staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
+                is_any_stopping |= s.nodes[i].shutdown != HA_SHUTDOWN_NONE;
+        }
+        return is_any_stopping && staying < membership_get_majority(members);
+}
+
+static int leave(Job *j, HaAgent *a, struct storaged_error *err)
+{
+        const uint64_t deadline = now_usec() + LINGER_USEC;
+        const Core *c = job_get_core(j);
+        unsigned timeout_s;
+        int r;
+
+        if (!a->is_stopping)
                 return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
                                  c->node);
-        if (find_active(a) || guest_process_any_qemu(c->paths.root))
-                return error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
-                                 c->node);
-        ha_node_leave(&n);
-        return write_if_raised(j, &s, &n, err) ?: job_roster_load(j, &roster, err)
-                                               ?: job_guard_arm(j, roster.options.watchdog, 0, &timeout_s, err);
+        r = may_use_resources(j, a, err);
+        if (r != 0)
+                return r < 0 ? r
+                             : error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
+                                         c->node);
+        a->has_left = true;
+        r = write_leave(j, a, err);
+        /* Without that record the others count on the watchdog, unless there is no guest that it could stop. */
+        if (r < 0 && guest_process_any_qemu(c->paths.root))
+                return r;
+        if (r < 0)
+                job_log(j, "warning: %s", err->text);
+        r = job_guard_arm(j, NULL, 0, &timeout_s, err);
+        while (r >= 0 && now_usec() < deadline && is_vote_needed(j))
+                r = job_sleep(j, POLL_USEC, err);
+        return r;
 }
 
 static int shut_down_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

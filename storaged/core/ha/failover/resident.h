@@ -53,6 +53,7 @@ typedef struct HaAgent {
         bool has_answers; /* those of an earlier storaged were read */
         bool has_joined, has_reported;
         bool is_stopping; /* the node shuts down, and stops its guests */
+        bool has_left;    /* it has done so, and joins no more */
         bool is_rebooting;
         unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
         uint64_t ask_storages_usec; /* when to ask again which of them can fence */

@@ -8,6 +8,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/fencing/upkeep.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
 #include "core/pve/host.h"
@@ -38,6 +39,7 @@ int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (json_add_bool01(o, "pve", pve_is_host(c)) < 0 || json_add_bool01(o, "pacemaker", has_pacemaker(c)) < 0 ||
+            json_add_bool01(o, "watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))) < 0 ||
             json_add_bool01(o, "watchdog", roster.options.watchdog[0] == '/' && exists(c, roster.options.watchdog)) < 0)
                 return error_oom(err);
         *ret = TAKE(o);
@@ -53,9 +55,12 @@ static HaSetupNode read_answer(const HaView *v, int node, const Answers *answers
                 if (!str_eq(a->node, n.name))
                         continue;
                 if (a->data)
-                        return (HaSetupNode) { n.name, HA_SETUP_KNOWN, json_get_int(a->data, "pve", 0),
+                        return (HaSetupNode) { n.name,
+                                               HA_SETUP_KNOWN,
+                                               json_get_int(a->data, "pve", 0),
                                                json_get_int(a->data, "pacemaker", 0),
-                                               !json_get_int(a->data, "watchdog", 0) };
+                                               !json_get_int(a->data, "watchdog", 0),
+                                               json_get_int(a->data, "watchdog-busy", 0) };
                 if (a->err.code == -ENOENT || a->err.code == -EOPNOTSUPP)
                         n.answer = HA_SETUP_OLD;
         }
@@ -123,6 +128,17 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
                                          ha->resource, ha->volid, is_lost ? "volume" : "guest", ha->resource,
                                          next ? ". --force skips this check" : "");
         return r;
+}
+
+int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = str_eq(mode, "manual") && ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0;
+
+        if (r < 0 || s.policy.n_resources == 0 || s.mode != HA_ARMED)
+                return r;
+        return error_set(err, -EBUSY,
+                         "HA would still fence and reset nodes: run `ha-manager crm-command disarm-ha freeze` first");
 }
 
 int ha_check_host(const Core *c, struct storaged_error *err)

@@ -14,3 +14,5 @@ int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err);
 int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err);
 /* -EOPNOTSUPP on Proxmox VE, where the files below ha/ are not ours. */
 int ha_check_host(const Core *c, struct storaged_error *err);
+/* -EBUSY if the mode would not have its effect, because HA keeps the watchdogs armed. */
+int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err);

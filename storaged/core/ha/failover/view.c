@@ -6,6 +6,8 @@
 #include "base/macro.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/fencing/follow-up.h"
 #include "core/fencing/locks.h"
 #include "core/fencing/power.h"
 #include "core/fencing/step.h"
@@ -13,6 +15,7 @@
 #include "core/guest/portable.h"
 #include "core/ha/failover/presence.h"
 #include "core/ha/store/identity.h"
+#include "core/volume/held.h"
 
 void ha_view_deinit(HaView *v)
 {
@@ -232,6 +235,34 @@ static int observe_storages(const Core *c, HaView *v)
         return 0;
 }
 
+/* The lock manager of a volume group waits for the fence of any node, whatever that holds. */
+static bool has_shared_group(const Core *c)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && storage_get_volume_group(c->config->storages[i]))
+                        return true;
+        return dlm_wait_is_possible(c);
+}
+
+static HaNodeSet find_idle(Job *j, const HaStore *s)
+{
+        const Core *c = job_get_core(j);
+        HaNodeSet idle = 0, owners = 0;
+
+        for (int i = 0; i < s->policy.n_resources; i++)
+                owners |= s->records[i].is_released ? 0 : ha_node_bit(s->records[i].owner);
+        for (int i = 0; i < s->policy.n_nodes; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT; /* then it is fenced */
+                AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+
+                if (s->nodes[i].state == HA_NODE_UP && !(owners & ha_node_bit(i)) &&
+                    !roster_is_online(c, s->policy.nodes[i]) && !has_shared_group(c) &&
+                    job_held_volumes(j, s->policy.nodes[i], &held, &ignored) >= 0 && held.n == 0)
+                        idle |= ha_node_bit(i);
+        }
+        return idle;
+}
+
 static uint64_t get_pulse(const Core *c)
 {
         return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
@@ -245,6 +276,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         const HaPolicy *p = &v->store.policy;
         int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
+        HaNodeSet idle = r < 0 ? 0 : find_idle(j, &v->store);
         const char *manager;
         uint64_t pulse_usec;
 
@@ -264,6 +296,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
                 return r;
         for (int i = 0; i < p->n_nodes; i++) {
                 observe_node(c, v, i);
+                v->node_facts[i].is_idle = idle & ha_node_bit(i);
                 v->node_facts[i].has_locks = strlist_has(&holders, p->nodes[i]);
                 v->node_facts[i].has_power_agent = strlist_has(&switched, p->nodes[i]) && !has_rebooted(c, v, i);
                 votes += v->node_facts[i].votes;

@@ -4,7 +4,7 @@
 
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s)
 {
-        if (strncmp(n->boot_id, boot_id, sizeof(n->boot_id) - 1) != 0) {
+        if (n->state == HA_NODE_LEFT || strncmp(n->boot_id, boot_id, sizeof(n->boot_id) - 1) != 0) {
                 (void) snprintf(n->boot_id, sizeof(n->boot_id), "%s", boot_id);
                 n->boots++;
                 n->shutdown = HA_SHUTDOWN_NONE;
@@ -15,8 +15,6 @@ enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdo
                         n->state = HA_NODE_UP;
         } else if (n->state == HA_NODE_DOWN) {
                 return n->proof == HA_PROOF_REBOOT ? HA_JOIN_WAIT : HA_JOIN_REBOOT;
-        } else if (n->state == HA_NODE_LEFT) {
-                return HA_JOIN_LEFT;
         }
         /* Even if nothing else has changed: a manager that is about to mark it down must think again. */
         n->number++;

@@ -12,7 +12,6 @@ enum ha_join {
         HA_JOIN_RESUME, /* after the write, ha_guard_resume() */
         HA_JOIN_WAIT,   /* the manager has yet to unfence it */
         HA_JOIN_REBOOT, /* it is down: kill the guests without a thaw, and reboot */
-        HA_JOIN_LEFT,   /* it has shut down in this boot, and stays out */
 };
 
 /*
@@ -22,7 +21,7 @@ enum ha_join {
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s);
 /* The node stops its guests once ha_node_is_stopping(), or when it has no quorum. */
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot);
-/* No guest runs any more, whether of HA or not, and none will start before the next boot. */
+/* No guest uses an HA volume any more. Its next join counts as a boot, since a soft reboot keeps the boot id. */
 void ha_node_leave(HaNodeRecord *n);
 /* For the manager: the power agent has reported `off`. `fences` is the record's from before it was called. */
 void ha_node_note_off(HaNodeRecord *n, uint64_t fences);

@@ -70,6 +70,7 @@ typedef struct HaNodeFacts {
         bool is_fence_complete; /* on all storages that can fence */
         bool is_fenced_by_hand; /* so only an administrator unfences it */
         bool has_power_agent;
+        bool is_idle;    /* it is lost, and holds nothing on the shared storages that another node could need */
         bool has_locks;  /* cluster locks, made before it went down */
         uint64_t memory; /* bytes for HA guests: all, less the host's and those of other guests */
         unsigned votes;

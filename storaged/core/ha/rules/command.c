@@ -90,7 +90,8 @@ int ha_command_move(const HaCluster *c, int resource, int node, bool is_live, Ha
                 if (*i != resource && !goes_along(&placer, *i))
                         continue;
                 ha_record_forget_failures(record);
-                record->home = HA_NONE;
+                if (record->home != HA_NONE && !c->nodes[record->home].is_in_maintenance)
+                        record->home = HA_NONE;
                 record->wish = record->owner == node ? HA_NONE : node;
                 record->is_wish_live = is_live;
         }

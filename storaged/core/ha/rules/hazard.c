@@ -38,6 +38,10 @@ static int judge_node(const HaSetupNode *n, HaHazards *ret)
         if (n->has_pacemaker)
                 return add(ret, "HA_PACEMAKER", n->name, "stop and disable pacemaker.service",
                            "node '%s' uses Pacemaker, which also starts guests and fences nodes", n->name);
+        if (n->is_watchdog_busy)
+                return add(ret, "HA_NO_WATCHDOG", n->name,
+                           "stop wdmd, unset RuntimeWatchdogSec, or name another device in cluster.cfg",
+                           "another program uses the watchdog of node '%s'", n->name);
         if (n->lacks_watchdog)
                 return add(ret, "HA_NO_WATCHDOG", n->name,
                            "load the driver of its watchdog, or softdog, and name the device in cluster.cfg",

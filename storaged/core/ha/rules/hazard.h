@@ -12,7 +12,7 @@ typedef struct HaSetupNode {
                 HA_SETUP_OLD,    /* its release has no gate */
                 HA_SETUP_KNOWN,
         } answer;
-        bool is_proxmox, has_pacemaker, lacks_watchdog;
+        bool is_proxmox, has_pacemaker, lacks_watchdog, is_watchdog_busy;
 } HaSetupNode;
 
 typedef struct HaSetup {

@@ -76,13 +76,25 @@ static void readmit(HaRound *round, int node)
         act(round, HA_ACTION_NODE_UP, node);
 }
 
+/* If nobody waits for a lost node, its fence would only cost it a reboot. */
+static bool is_waited_for(const HaCluster *c, int node)
+{
+        if (!c->node_facts[node].is_idle || c->node_facts[node].has_locks)
+                return true;
+        for (const HaRecord *r = c->records; r < c->records + c->policy->n_resources; r++)
+                if (!r->is_released && r->owner != HA_NONE && (r->owner == node || r->target == node || !r->is_guarded))
+                        return true;
+        return false;
+}
+
 void ha_judge_node(HaRound *round, int node)
 {
         const HaNodeFacts *f = &round->c->node_facts[node];
         HaNodeRecord *n = &round->d->nodes[node];
 
         if (n->state == HA_NODE_UP) {
-                if (round->c->mode == HA_ARMED && (f->is_fenced_by_hand || is_out_long_enough(round, node)))
+                if (round->c->mode == HA_ARMED &&
+                    (f->is_fenced_by_hand || (is_waited_for(round->c, node) && is_out_long_enough(round, node))))
                         mark_down(round, node);
         } else if (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_NONE && n->watchdog_s > 0) {
                 if (is_out_long_enough(round, node))

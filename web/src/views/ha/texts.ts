@@ -572,10 +572,10 @@ export const hazards = catalogue({
     'На {name} працює Pacemaker, який теж запускає машини. Зупиніть і вимкніть його.',
   ],
   HA_NO_WATCHDOG: [
-    '{name} has no watchdog. Load its driver, or softdog.',
-    '{name} hat keinen Watchdog. Laden Sie dessen Treiber oder softdog.',
-    '{name} 没有看门狗。请加载其驱动或 softdog。',
-    '{name} не має сторожового таймера. Завантажте його драйвер або softdog.',
+    '{name} has no free watchdog. Load its driver, or softdog.',
+    '{name} hat keinen freien Watchdog. Laden Sie dessen Treiber oder softdog.',
+    '{name} 没有空闲的看门狗。请加载其驱动或 softdog。',
+    '{name} не має вільного сторожового таймера. Завантажте його драйвер або softdog.',
   ],
   HA_SPLIT_QUORUM: [
     'With {name}, both sides of a split could run a guest. Add a third vote, and remove that option from corosync.conf.',

@@ -1,0 +1,8 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Pauses the domains that have a watchdog of their own before the guard freezes them, and resumes them after the thaw.
+ */
+#pragma once
+
+#include "core/job/duty.h"
+
+extern const Duty ha_suspend_duty;
