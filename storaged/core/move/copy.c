@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "core/config/traits.h"
+#include "core/guest/agent.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "wire/traits.h"
@@ -176,6 +177,22 @@ static bool is_in_files(const Job *j, const char *volid)
         return !s || s->type->naming == STORAGED_NAMING_FILE;
 }
 
+/* libvirt gives its directory to QEMU's user. A plain QEMU is taken to run as the owner of its disk. */
+static int check_guest_can_open(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        const enum guest_owner owner = d->source.use.guest.owner;
+        const bool writes = !d->source.use.disk.is_readonly && !str_skip(volid_get_file_name(d->to), "base-");
+        AUTO(freep) char *directory = NULL;
+        AUTO_JSON *args = NULL;
+
+        if ((owner != GUEST_LIBVIRT && owner != GUEST_QEMU) || !d->source.use.disk.is_drive)
+                return 0;
+        if (str_printf(&directory, "%s/var/lib/libvirt/qemu", job_get_core(j)->paths.root) >= 0)
+                args = TEXTS("path", d->to_path, "model", owner == GUEST_LIBVIRT ? directory : d->from_path, "writes",
+                             writes ? "1" : NULL);
+        return args ? job_agent(j, AGENT_QEMU, "access", NULL, args, NULL, err) : error_oom(err);
+}
+
 static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const char *from = d->from_path, *to = d->to_path;
@@ -187,9 +204,13 @@ static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
                 return 0;
         p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
         r = pass_run(j, &p, err);
-        for (size_t i = 0; i < json_count_rows(p.answer); i++)
-                job_log(j, "warning: storage '%s' can't keep this of the file: %s", p.storage,
-                        json_object_get_string(json_get_row(p.answer, i)));
+        JSON_EACH (row, p.answer) {
+                const char *lost = json_object_get_string(row);
+
+                job_log(j, "warning: storage '%s' can't keep this of the file: %s", p.storage, lost);
+                if (r >= 0 && str_eq(lost, "owner"))
+                        r = check_guest_can_open(j, d, err);
+        }
         return r;
 }
 

@@ -3,8 +3,10 @@
 #include "helpers/guest/layers.h"
 
 #include <fcntl.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pwd.h>
 #include <signal.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
@@ -17,6 +19,8 @@
 #include "wire/json-rows.h"
 
 #define DEPTH_MAX 256 /* ends a chain that is a circle */
+#define OPEN_FLAGS (O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
+#define ANONYMOUS_UID 65534
 #define SUBDIRECTORIES_MAX 3
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
@@ -31,21 +35,49 @@ static int add_name(void *userdata, const char *name)
         return strlist_adds(userdata, name);
 }
 
+static int open_as_owner_of(const struct stat *st, const char *path, int flags)
+{
+        const struct passwd *user = getpwuid(st->st_uid);
+        int fd;
+
+        if (user)
+                (void) initgroups(user->pw_name, user->pw_gid);
+        (void) setfsgid(st->st_gid);
+        (void) setfsuid(st->st_uid);
+        fd = open(path, flags | OPEN_FLAGS);
+        fd = fd < 0 ? -errno : fd;
+        (void) setfsuid(geteuid());
+        (void) setfsgid(getegid());
+        (void) setgroups(0, NULL);
+        (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of user has cleared it */
+        return fd;
+}
+
 /* With root_squash, an NFS server may let only QEMU's user read its disks. */
 static int open_image(const char *path, const struct stat *st)
 {
-        const int flags = O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
-        int fd = open(path, flags), error = errno;
+        int fd = open(path, O_RDONLY | OPEN_FLAGS);
 
-        if (fd < 0 && error == EACCES) {
-                (void) setfsgid(st->st_gid);
-                (void) setfsuid(st->st_uid);
-                fd = open(path, flags);
-                (void) setfsuid(geteuid());
-                (void) setfsgid(getegid());
-                (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of user has cleared it */
-        }
-        return fd < 0 ? -error : fd;
+        if (fd < 0 && errno == EACCES)
+                return open_as_owner_of(st, path, O_RDONLY);
+        return fd < 0 ? -errno : fd;
+}
+
+int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err)
+{
+        AUTO(closep) int fd = -EBADF;
+        struct stat st;
+
+        /* The anonymous user's files are those of a squashed root. */
+        if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID)
+                return 0;
+        fd = open_as_owner_of(&st, path, writes ? O_RDWR : O_RDONLY);
+        if (fd != -EACCES)
+                return 0;
+        return error_set(err, -EPERM,
+                         "the guest could not start on %s: the storage can't keep its owner, and user %u, who "
+                         "owns %s, may not open it. Export it with no_root_squash, or with anonuid=%u",
+                         path, st.st_uid, model, st.st_uid);
 }
 
 /* Without a format, QEMU guesses it from the content. Devices are left alone: an open one can't be deactivated. */

@@ -17,3 +17,5 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
 
 /* {"overlay"?}: an image beside this one that is built on it, and was written after it, in that second or later. */
 int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err);
+/* -EPERM if the owner of the file `model` is not allowed to open the image. */
+int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err);

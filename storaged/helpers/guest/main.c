@@ -156,6 +156,9 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "newer-overlay"))
                 return layers_find_newer(json_get_string(args, "path") ?: "", json_get_uint(args, "after", 0), ret,
                                          err);
+        if (str_eq(op, "access"))
+                return layers_check_access(json_get_string(args, "path") ?: "", json_get_string(args, "model") ?: "",
+                                           json_get(args, "writes"), err);
         if (str_eq(op, "overlays"))
                 return layers_find_overlays(json_get_string(args, "dir") ?: "", ret, err);
         return error_set(err, -EOPNOTSUPP, "storaged-guest has no operation '%s'", op);

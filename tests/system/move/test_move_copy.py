@@ -11,7 +11,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, MiB, children_of, main, needs_program, needs_root, run, wait_until
 from moving import LOG, Moving, Writer
-from qemuguest import PATIENCE, QEMU
+from qemuguest import PATIENCE, QEMU, write_conf
 
 SECRET = ["-object", "secret,id=key,data=x"]
 THROTTLE = ["-object", "throttle-group,id=g"]
@@ -136,6 +136,21 @@ class Stopped(Case):
             os.chmod(path, mode)
             self.assertEqual(attributes(self.d.path(self.move(volume, "bb"))), attributes(path))
         self.assertEqual(os.stat(self.d.path("bb:snippets/hook.sh")).st_mtime, 1e9)
+
+    @needs_root()
+    def test_a_disk_stays_if_its_guest_could_not_open_the_copy(self):
+        volume = self.disk("aa")
+        path = self.d.path(volume)
+        write_conf(self.d, 100, f"virtio0: {volume}\n")
+        run("chmod", "-R", "a+X", self.tmp)
+        os.chown(path, 1000, 1000)
+        os.chmod(path, 0o640)
+        self.d.stop()
+        self.start_daemon(wrapper=("setpriv", "--bounding-set", "-chown"))  # as with root_squash
+        self.cli_refused(self.d.pvesm("move", volume, "bb", "--delete", 1, check=False), text="anonuid=1000")
+        self.assertEqual((self.d.volids("aa"), self.d.volids("bb")), ([volume], []))
+        os.chmod(path, 0o666)
+        self.move(volume, "bb")
 
     def test_backup_keeps_its_log(self):
         name = "backup/vzdump-qemu-100-2026_01_01-10_00_00.vma.zst"
