@@ -34,6 +34,8 @@ static const struct {
                                           "repair the storage, or disable it if no guest of the node uses it" },
         [FINDING_STORAGE_UNPROVABLE] = { "STORAGE_UNPROVABLE", "revoke the node's access on the server, then take the "
                                                                "node out of the storage's nodes" },
+        [FINDING_STORAGE_UNMARKED] = { "STORAGE_UNMARKED",
+                                       "mark it with pvesm set --shared 1, so that the guests leave it" },
         [FINDING_TARGET_INVALID] = { "TARGET_INVALID", "correct the options: --type creates a storage, without it an "
                                                        "existing one is used" },
         [FINDING_TARGET_UNREACHABLE] = { "TARGET_UNREACHABLE", "give the node access to it" },

@@ -5,6 +5,7 @@
 #include "core/ha/store/store.h"
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
+#include "core/nodes/stream.h"
 #include "core/separate/parts.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
@@ -192,6 +193,57 @@ static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct sto
         return r;
 }
 
+/* Both sides keep such a storage. Only one with files takes a mark: cloned nodes have equal ids for other types. */
+static bool is_kept_by_both(const StorageConfig *s, const char *node)
+{
+        return !s->is_shared && side_is_provable(s) && side_lists(s, node) && !side_is_node(s, node) &&
+               s->type->naming == STORAGED_NAMING_FILE;
+}
+
+static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(separate_probe_deinit) SeparateProbe written = { 0 }, removed = { 0 };
+        AUTO(strlist_deinit) StrList others = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        char mark[STREAM_TOKEN_SIZE];
+        int r;
+
+        stream_make_token(mark);
+        r = side_get_others(c, config_find(c->config, id), plan->node, &others, err)
+                    ?: probe_storage(j, plan->node, id, "write", mark, &written, err);
+        if (r >= 0 && !probe_is_conclusive(&written) && written.code != EROFS)
+                finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
+        if (written.mark != PROBE_MARK_WRITTEN)
+                return r;
+        for (size_t i = 0; r >= 0 && i < others.n; i++) {
+                AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
+
+                r = probe_storage(j, others.items[i], id, "look", mark, &seen, err);
+                if (r >= 0 && probe_is_same(&written, &seen))
+                        finding_add(plan, FINDING_STORAGE_UNMARKED,
+                                    "storage '%s' is not shared, but nodes '%s' and '%s' reach the same files", id,
+                                    plan->node, others.items[i]);
+                else if (r >= 0 && !probe_is_conclusive(&seen))
+                        finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s' on node '%s': %s", id,
+                                    others.items[i], seen.reason ?: "");
+        }
+        if (r == -ECANCELED)
+                job_undo(j);
+        (void) probe_storage(j, plan->node, id, "remove", mark, &removed, &ignored);
+        return r;
+}
+
+static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
+        int r = side_collect(j, is_kept_by_both, plan->node, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < rows.n; i++)
+                r = try_unshared(j, rows.items[i].id, plan, err);
+        return r;
+}
+
 /* --- the whole plan */
 
 /* Replaces the plan with the node's part of it. */
@@ -222,7 +274,7 @@ int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_err
         if (r >= 0)
                 r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, ret, err);
         if (r >= 0)
-                r = add_storages(j, node, ret, err);
+                r = add_storages(j, node, ret, err) ?: check_unshared(j, ret, err);
         if (r >= 0)
                 r = add_ha_resources(j, ret, err);
         return r < 0 ? r : job_aside(j, add_managers, ret, err);

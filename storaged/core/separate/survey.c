@@ -3,6 +3,7 @@
  * The leaving node's part of the plan: its guests, and what they have on shared storages. A volume belongs to a guest
  * if the guest refers to it. One that only has the guest's number in its name, such as a backup, is listed and stays.
  */
+#include "base/mounts.h"
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
 #include "core/separate/parts.h"
@@ -281,6 +282,19 @@ static bool is_below(const char *path, const char *dir)
         return rest && (!*rest || *rest == '/' || str_ends_with(dir, "/"));
 }
 
+/* A cut-off also reaches the node's other mounts of that export. */
+static bool is_mounted_below(const char *path, const char *dir)
+{
+        AUTO(strlist_deinit) StrList aliases = STRLIST_INIT;
+
+        if (path && path[0] == '/' && mounts_list_aliases(path, &aliases) < 0)
+                return true;
+        VEC_EACH (alias, &aliases)
+                if (is_below(*alias, dir))
+                        return true;
+        return is_below(path, dir);
+}
+
 /* Also files there that are no volumes, such as a container's bind mount. */
 static bool is_on_storage(const Core *c, const Need *n, const StorageConfig *s)
 {
@@ -292,8 +306,8 @@ static bool is_on_storage(const Core *c, const Need *n, const StorageConfig *s)
         if (n->role == NEED_UNKNOWN && word && word[strlen(s->id)] == ':' &&
             (word == n->path || strchr(GUEST_WORD_ENDS, word[-1])))
                 return true;
-        return path &&
-               (is_below(n->path, path) || paths_of_storage(&c->paths, path, &dir) < 0 || is_below(n->path, dir));
+        return path && (is_below(n->path, path) || paths_of_storage(&c->paths, path, &dir) < 0 ||
+                        is_mounted_below(n->path, dir));
 }
 
 static const StorageConfig *find_storage(const Core *c, const Need *n)

@@ -119,6 +119,8 @@ class Plan(SeparateTest):
         with self.file(self.conf(200, self.first), f"scsi0: {self.volid},shared=1\n"):
             self.blocks("VOLUME_SHARED", "guest 200 on node 'n1'")
         d, share = self.node.d, self.node.path("mnt/pve/sh")
+        with self.file(self.conf(101), f"scsi1: {self.server}/web.img\n"):  # through another mount
+            self.blocks("GUEST_FILE", "web.img")
         for line, text in ((f"args: -kernel {share}/boot/kernel.img", "kernel.img"), ("hookscript: sh:snippets/gone.sh", "gone.sh"),
                            (f"scsi1: {d.path(d.alloc('sh', 555))}", "change that to the volume id")):
             with self.file(self.conf(101), line + "\n"):
@@ -157,6 +159,9 @@ class Plan(SeparateTest):
             self.blocks("STORAGE_UNPROVABLE", "'direct'")
         with self.file("storage.cfg", "\ndir: gone\n\tpath /mnt/pve/gone\n\tshared 1\n\tis_mountpoint yes\n"):
             self.blocks("STORAGE_UNAVAILABLE", "gone")
+        os.mkdir(self.tmp + "/common")
+        with self.file("storage.cfg", f"\ndir: common\n\tpath {self.tmp}/common\n"):
+            self.blocks("STORAGE_UNMARKED", "'common'")
 
     def targets(self):
         self.blocks("TARGET_INVALID", "does not exist", storage="solo")
