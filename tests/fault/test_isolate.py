@@ -22,6 +22,7 @@ class Isolate(LeavingTest, SeparateTest):
         self.begin(device)
         for n in self.nodes:
             self.define(100 + n.id, "name: guest\n", n)
+            self.first.d.pvesm("fence-device", "add", n.name, "--agent", f"fence_missing{n.id}")
         self.first.path("etc/pve/priv/authorized_keys").write_text("".join(f"key root@{n.name}\n" for n in self.nodes) + "key ann@desk\n")
         self.add_guest(100 + self.node.id)
         for phase in "prepare", "move", "detach":
@@ -38,6 +39,7 @@ class Isolate(LeavingTest, SeparateTest):
     def check_both_sides(self):
         self.check_separated()
         self.assertEqual(list(self.node.path(OURS).glob("marks/*")), [])
+        self.assertEqual([len(n.d.get("/cluster/ha/fence-devices")) for n in (self.first, self.node)], [len(self.rest), 0])
         self.wait_renewed(self.rest)
         self.assertEqual(self.votes(), [len(self.rest)] * 2)
         self.assertEqual(self.identity(self.first), self.old_identity)
@@ -49,6 +51,7 @@ class Isolate(LeavingTest, SeparateTest):
                              [f"root@{n.name}" for n in side] + ["ann@desk"])
             with tarfile.open(side[0].path(f"var/lib/storaged/backup/before-separating-{self.node.name}.tar.gz")) as archive:
                 self.assertEqual(sum("/qemu-server/" in name for name in archive.getnames()), len(self.nodes))
+                self.assertNotIn("fence-devices.cfg", " ".join(archive.getnames()))
                 self.assertEqual(os.stat(archive.name).st_mode & 0o777, 0o600)
         self.node.power_off()
         self.node.boot()

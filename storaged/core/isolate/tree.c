@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
+#include "core/fencing/power.h"
 #include "core/isolate/isolate.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
@@ -39,6 +40,7 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
                                "--ignore-failed-read",
                                "--exclude=./.*",
                                "--exclude=./priv/lock",
+                               "--exclude=fence-devices.cfg", /* its passwords switch the other side off */
                                "-C",
                                c->paths.cluster,
                                ".",
@@ -242,6 +244,14 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 
 /* --- in the cluster */
 
+static int drop_fence_device(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *no_pairs = json_object_new_object();
+        int r = no_pairs ? job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, node, no_pairs }, err) : error_oom(err);
+
+        return r == -ENOENT ? 0 : r;
+}
+
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
@@ -252,7 +262,7 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
         if (r >= 0)
                 r = drop_records(j, node, err);
         if (r >= 0)
-                r = forget_node(j, node, err);
+                r = drop_fence_device(j, node, err) ?: forget_node(j, node, err);
         (void) fault_point("isolate.cluster-cleaned");
         return r < 0 ? r : remove_records(j, RECORD_ISOLATION, node, err);
 }

@@ -203,7 +203,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                 .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY },
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN, .path = "reservation-key", .flags = RECORD_OPAQUE },
         [RECORD_FENCE_DEVICES] = { .path = OURS "fence-devices.cfg",
-                                   .flags = RECORD_OPAQUE,
+                                   .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY,
                                    .restore = RESTORE_NAMED, /* an old address may be another machine's now */
                                    .lock = "storaged-fence-devices" },
         [RECORD_DEVICE_FAILURES] = { .place = RECORD_IN_RUN, .path = "fence-devices.json", .flags = RECORD_DISPOSABLE },

@@ -7,6 +7,7 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "cluster/pinned-call.h"
+#include "core/guest/definitions.h"
 #include "core/job/thread.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
@@ -42,6 +43,19 @@ static int check_params(json_object *args, struct storaged_error *err)
         return r < 0 ? r : link_set_parse(args, &links, err);
 }
 
+/* libvirt keeps its guests, but their storages would no longer be mounted or activated. Each cluster has `local`. */
+static int find_domain(Job *j, char **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = job_add_recorded_domains(j, &guests, err);
+
+        INVENTORY_EACH (g, &guests)
+                GUEST_EACH_NEED (n, g)
+                        if (n->volid && !volid_is_on(n->volid, "local"))
+                                return str_printf(ret, "%s, on %s", g->id, n->volid) < 0 ? error_oom(err) : 0;
+        return r;
+}
+
 /* Reports all reasons together. */
 static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
 {
@@ -54,6 +68,8 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         size_t n_members;
         int r = job_member_find(j, guests, &guest, err);
 
+        if (r >= 0 && !guest)
+                r = find_domain(j, &guest, err);
         if (r >= 0)
                 r = job_member_find(j, leases, &lease, err);
         if (r < 0)

@@ -146,6 +146,14 @@ class Growing(MachinesTest):
         stored.write_text(str(before))
         self.pvecm_refused(n2, f"add --token {token}", "expired")
         self.pvecm_refused(n2, f"add --token {token}", "the join replaces it", cwd=n2.pve)
+        disk = n2.d.add_dir("solo") + "/images/100/vm-100-disk-0.raw"
+        domain = n2.path("etc/libvirt/qemu/web.xml")
+        for folder in domain.parent, n2.path("run/libvirt/qemu"):
+            folder.mkdir(parents=True)
+        domain.write_text(f"<domain><name>web</name><devices><disk><source file='{disk}'/></disk></devices></domain>")
+        self.pvecm_refused(n2, f"add --token {n1.token()}", "it has guests (web, on solo:")
+        domain.unlink()
+        n2.d.pvesm("remove", "solo")
         guest = n2.path("etc/pve/nodes/n2/qemu-server/100.conf")
         run("install", "-D", "/dev/null", guest)
         self.pvecm_refused(n2, f"add --token {n1.token()}", "it has guests")
