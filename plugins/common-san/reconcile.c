@@ -14,6 +14,8 @@
 #define GRACE_USEC (2 * USEC_PER_SEC) /* for the other portals, once the first is up */
 #define POLL_MS 50
 
+enum { TENDED_WITHOUT_DISCOVERY = 1 };
+
 /* --- in the background */
 
 static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
@@ -47,7 +49,10 @@ static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
         if (r < 0)
                 return r;
         routes_remember(t, p, p->is_name ? &(Offers) { &here, 1 } : &offers);
-        return p->is_name ? 0 : log_in(t, &here, err);
+        if (p->is_name)
+                return 0;
+        r = log_in(t, &here, err);
+        return r < 0 ? r : offers.n == 0 ? TENDED_WITHOUT_DISCOVERY : 0;
 }
 
 /* --- in the worker */
@@ -71,7 +76,7 @@ static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, 
 
                 if (r < 0)
                         return r;
-                n += is_untried || route->last.is_running || (route->state == ROUTE_DOWN && route->last.code == 0);
+                n += is_untried || route->last.is_running || (route->state == ROUTE_DOWN && route->last.code >= 0);
         }
         return n;
 }
@@ -99,6 +104,19 @@ int reconcile_activate(void *self, STORAGED_ERR)
         return r;
 }
 
+/* The other portals were never learnt, so the guests would stop when this one's controller reboots. */
+static void explain_single_path(const Target *t, const Routes *routes, struct storaged_status *ret)
+{
+        const Route *only = &routes->items[routes->n - 1];
+        bool is_single = routes->n == 1 || (routes->n == 2 && routes->items[0].portal.is_name);
+
+        if (is_single && only->last.code == TENDED_WITHOUT_DISCOVERY && !target_get(t, "portals") && !t->lun_owner)
+                (void) snprintf(ret->reason, sizeof(ret->reason),
+                                "discovery at %.100s does not list the target, so no other path is known: allow it, or "
+                                "set 'portals'",
+                                only->portal.text);
+}
+
 int reconcile_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 {
         AUTO(routes_deinit) Routes routes = { 0 };
@@ -115,6 +133,7 @@ int reconcile_status(void *self, struct storaged_status *ret, STORAGED_ERR)
                 return fail(t, &routes, err);
         ret->is_active = true;
         (void) routes_explain(&routes, ret->reason, sizeof(ret->reason));
+        explain_single_path(t, &routes, ret);
         luns_keep_links(t);
         return 0;
 }

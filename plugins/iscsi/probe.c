@@ -9,6 +9,7 @@
 #include "iscsi/settings.h"
 
 #define STEP_USEC (4 * USEC_PER_SEC)
+#define REDIRECTS_MAX 4
 #define OFFERS_MAX 65536u
 
 typedef struct Probe {
@@ -63,7 +64,7 @@ static int finish(Probe *p, int begun)
                 begun = iscsi_service(p->context, fd.revents);
         }
         on_done(p->context, SCSI_STATUS_ERROR, NULL, p);
-        return p->status == SCSI_STATUS_GOOD || p->status == SCSI_STATUS_REDIRECT ? 0 : -EPROTO;
+        return p->status == SCSI_STATUS_GOOD ? 0 : -EPROTO;
 }
 
 static void probe_deinit(Probe *p)
@@ -88,7 +89,7 @@ static int explain(const Probe *p, int r, STORAGED_ERR)
 }
 
 /* `name` NULL: for discovery. */
-static int log_in(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
+static int log_in_at(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
 {
         int r = settings_get_initiator(t->host, p->initiator, err);
 
@@ -110,6 +111,30 @@ static int log_in(Probe *p, const Target *t, const Portal *portal, const char *n
                 return error_set(err, -EHOSTUNREACH, "can't connect (%s)", r == -EPROTO ? p->error : strerror(-r));
         r = finish(p, iscsi_login_async(p->context, on_done, p));
         return r < 0 ? explain(p, r, err) : 0;
+}
+
+/* The library takes a permanent redirect (258) for an error. */
+static bool is_redirected(const Probe *p, Portal *ret)
+{
+        const char *address = p->context ? iscsi_get_target_address(p->context) ?: "" : "";
+        AUTO(freep) char *portal = strndup(address, strcspn(address, ","));
+
+        return (p->status == SCSI_STATUS_REDIRECT || strstr(p->error, "(258)")) && portal &&
+               portal_parse(portal, ISCSI_PORT, ret) >= 0;
+}
+
+/* An array with a group address checks the secret only behind its redirect. */
+static int log_in(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
+{
+        int r = log_in_at(p, t, portal, name, chap, err);
+        Portal next;
+
+        for (int n = 0; r < 0 && n < REDIRECTS_MAX && is_redirected(p, &next); n++) {
+                probe_deinit(p);
+                *p = (Probe) { .offers = p->offers };
+                r = log_in_at(p, t, &next, name, chap, err);
+        }
+        return r;
 }
 
 int probe_login(const Target *t, const Offer *o, STORAGED_ERR)

@@ -107,9 +107,11 @@ static int visit(const Target *t, const Portal *p, const char *subsystem, Offers
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
 {
         int r = visit(t, p, DISCOVERY_NQN, ret, err);
+        const bool is_scan = !t->name;
         Portal other;
 
-        if (r != -EKEYREJECTED || p->port == DISCOVERY_PORT || portal_parse(p->host, DISCOVERY_PORT, &other) < 0)
+        if (!(r == -EKEYREJECTED || (r == -EHOSTUNREACH && is_scan)) || p->port == DISCOVERY_PORT ||
+            portal_parse(p->host, DISCOVERY_PORT, &other) < 0)
                 return r;
         return visit(t, &other, DISCOVERY_NQN, ret, NULL) < 0 ? r : 0;
 }

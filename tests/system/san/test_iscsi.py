@@ -5,7 +5,10 @@ import json
 import os
 import pathlib
 import socket
+import socketserver
+import struct
 import sys
+import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, main, run, wait_until
@@ -23,12 +26,27 @@ class Luns(DaemonTest):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(data if isinstance(data, bytes) else f"{data}\n".encode())
 
-    def plant(self, n, target, luns):
+    def answering(self, status, text=""):
+        """The address of a portal that ends each login with that status (RFC 7143, 11.13)."""
+        class Login(socketserver.StreamRequestHandler):
+            def handle(self):
+                asked, data = self.rfile.read(48), text.encode()
+                numbers = struct.pack(">8x4s4sH10x", asked[24:28], asked[24:28], status)
+                self.wfile.write(struct.pack(">B3xI", 0x23, len(data)) + asked[8:20] + numbers + data + bytes(-len(data) % 4))
+                self.rfile.read()
+        server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), Login))
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.put("etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2026-01.example:n1")
+        return server.server_address
+
+    def plant(self, n, target, luns, address=None):
         """A session; returns its portal."""
         closed = self.enterContext(socket.socket())
         closed.bind(("127.0.0.1", 0))
+        address = address or closed.getsockname()
         session = f"sys/class/iscsi_session/session{n}"
-        for name, value in zip(("address", "port"), closed.getsockname()):
+        for name, value in zip(("address", "port"), address):
             self.put(f"sys/class/iscsi_connection/connection{n}:0/persistent_{name}", value)
         self.put(f"{session}/targetname", target)
         self.put(f"{session}/state", "LOGGED_IN")
@@ -38,7 +56,7 @@ class Luns(DaemonTest):
             self.put(f"{device}/block/{disk}", "")
             self.put(f"sys/block/{disk}/size", 2048)
         self.put("sys/kernel/uevent_seqnum", n)
-        return "%s:%d" % closed.getsockname()
+        return "%s:%d" % address
 
     def add(self, luns):
         self.put("etc/iscsi/initiatorname.iscsi", "InitiatorName=iqn.2026-01.example:n1")
@@ -47,6 +65,20 @@ class Luns(DaemonTest):
 
     def listed(self):
         return sorted(row["volid"] for row in self.d.get(self.d.at("san", "/content")))
+
+    def test_a_secret_is_tried_behind_a_redirect(self):
+        behind = "TargetAddress=%s:%d,1\0" % self.answering(0x201)
+        for redirect in 0x101, 0x102:
+            portal = "%s:%d" % self.answering(redirect, behind)
+            said = self.d.pvesm("add", "iscsi", "san", "--portal", portal, "--target", TARGET, "--dry-run", check=False)
+            self.assertIn("wrong or missing CHAP account", said.out + said.err)
+
+    def test_a_refused_discovery_is_shown(self):
+        portal = self.plant(1, TARGET, [1], self.answering(0x201))
+        self.d.pvesm("add", "iscsi", "san", "--portal", portal, "--target", TARGET)
+        wait_until(lambda: "no other path is known" in str(self.d.get("/nodes/n1/storage")), "it is degraded", pause=0.1)
+        self.d.pvesm("set", "san", "--portals", portal)
+        self.assertNotIn("no other path", str(self.d.settled("san", "active")))
 
     def test_a_thousand_luns_are_listed_once_each(self):
         self.add(range(1000))
