@@ -29,11 +29,14 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
                 return r;
         if (r > 0)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", err->text);
-        r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used", z->dataset);
+        r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used,keystatus", z->dataset);
         if (r < 0 && r != -ENOENT)
                 return r;
         if (r < 0 || sscanf(text, "filesystem %" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) != 2)
                 return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
+                                       z->dataset);
+        if (strstr(text, "unavailable"))
+                return error_set_param(err, -ENODEV, "pool", "ZFS dataset '%s' is locked: run `zfs load-key`",
                                        z->dataset);
         ret->total_bytes = ret->avail_bytes + ret->used_bytes;
         ret->is_active = true;

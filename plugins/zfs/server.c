@@ -48,6 +48,16 @@ static int explain(const Server *s, const char *stem, const struct storaged_erro
                          "server %s: %s", host, text[0] ? text : strerror(ECONNRESET));
 }
 
+int server_check_provider(const Server *s, STORAGED_ERR)
+{
+        const char *provider = target_get(s->target, "iscsiprovider") ?: "";
+
+        return str_eq(provider, "LIO")
+                       ? 0
+                       : error_set_param(err, -EOPNOTSUPP, "iscsiprovider",
+                                         "the iSCSI provider '%.40s' is not supported, only LIO", provider);
+}
+
 /* All calls share one connection, until the pinned key changes. Without one, root's known hosts count. */
 int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 {
@@ -61,6 +71,8 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 
         if (r < 0)
                 return error_set(err, -EIO, "can't read %s: %s", known.text, strerror(-r));
+        if (server_check_provider(s, err) < 0)
+                return -EOPNOTSUPP;
         if (access(ZFS_WORD("%s_id_rsa", stem.text), R_OK) < 0)
                 return error_set_param(err, -EKEYREJECTED, "portal", "can't read %s_id_rsa: %m", stem.text);
         strbuf_adds(&line, "LC_ALL=C exec");

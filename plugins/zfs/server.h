@@ -24,3 +24,5 @@ int server_add_lun(Server *s, const char *name, char ret_wwid[static LIO_WWID_MA
 int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_ERR);
 /* -EBUSY if the server has mounted the volume, or exports it in another way. `b`: its backstore, or NULL. */
 int server_check_ours(Server *s, const Backstore *b, const char *full, STORAGED_ERR);
+/* -EOPNOTSUPP unless its target is LIO. */
+int server_check_provider(const Server *s, STORAGED_ERR);

@@ -26,12 +26,11 @@ static const Portal poll_key = { .text = "server" };
 static int read_properties(Server *s, STORAGED_ERR)
 {
         const Target *t = s->target;
-        const char *provider = target_get(t, "iscsiprovider") ?: "", *group = target_get(t, "lio_tpg") ?: "";
+        const char *group = target_get(t, "lio_tpg") ?: "";
 
         s->base = target_get(t, "zfs-base-path") ?: "/dev/zvol";
-        if (!str_eq(provider, "LIO"))
-                return error_set_param(err, -EOPNOTSUPP, "iscsiprovider",
-                                       "the iSCSI provider '%.40s' is not supported, only LIO", provider);
+        if (server_check_provider(s, NULL) < 0) /* a worker that can't start would count as crashed */
+                return 0;
         if (sscanf(group, "tpg%5u", &s->group) != 1 || !str_eq(group, ZFS_WORD("tpg%u", s->group)))
                 return error_set_param(err, -EINVAL, "lio_tpg",
                                        "set 'lio_tpg' to the target's portal group, such as tpg1");
@@ -76,8 +75,9 @@ static int start(const struct storaged_host *host, const struct storaged_config 
 static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
 {
         AUTO(stopp) void *self = NULL;
+        int r = start(host, config, &self, err);
 
-        return start(host, config, &self, err);
+        return r < 0 || storaged_config_get_bool(config, "disable") ? r : server_check_provider(self, err);
 }
 
 /* --- the storage */
@@ -111,7 +111,7 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         AUTO(freep) char *space = NULL;
         const Server *s = self;
         Attempt last;
-        int r = reconcile_status(s->target, ret, err);
+        int r = server_check_provider(s, err) ?: reconcile_status(s->target, ret, err);
 
         attempt_read(s->target, &poll_key, &last);
         if (r == 0 && now_usec() >= last.end_usec + POLL_USEC)

@@ -298,8 +298,11 @@ static int check_size(const ParamSpec *spec, const char *value, struct storaged_
 
 static int check_name(const ParamSpec *spec, const char *value, struct storaged_error *err)
 {
-        if (strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-") != strlen(value) ||
-            value[0] == '-' || value[0] == '.')
+        static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-:";
+        const bool may_have_time = str_eq(spec->arg, "snapshot"); /* as in sanoid's names */
+
+        if (value[strspn(value, allowed)] || (strchr(value, ':') && !may_have_time) || value[0] == '-' ||
+            value[0] == '.')
                 return error_set_param(
                         err, -EINVAL, spec->name,
                         "invalid name '%s': use letters, digits, '_', '-' and '.', but not '-' or '.' first", value);

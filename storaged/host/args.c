@@ -14,6 +14,7 @@
 
 #define NAME_BYTES_MAX 255 /* NAME_MAX of all file systems */
 #define SNAPSHOT_BYTES_MAX 128
+#define SNAPSHOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
 
 int args_string(json_object *args, const char *key, const char **ret, struct storaged_error *err)
 {
@@ -42,12 +43,16 @@ int args_volume(json_object *args, uint32_t naming, struct storaged_volname *ret
         return 0;
 }
 
-bool args_is_snapshot(const char *name)
+static bool is_snapshot(const char *name, const char *allowed)
 {
-        static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
         size_t n = strlen(name);
 
         return n > 0 && n <= SNAPSHOT_BYTES_MAX && strspn(name, allowed) == n && name[0] != '-' && name[0] != '.';
+}
+
+bool args_is_snapshot(const char *name)
+{
+        return is_snapshot(name, SNAPSHOT_CHARACTERS);
 }
 
 int args_snapshot(json_object *args, bool is_required, const char **ret, struct storaged_error *err)
@@ -62,7 +67,7 @@ int args_snapshot(json_object *args, bool is_required, const char **ret, struct 
         r = args_string(args, "snapshot", &s, err);
         if (r < 0)
                 return r;
-        if (!args_is_snapshot(s))
+        if (!is_snapshot(s, SNAPSHOT_CHARACTERS ":")) /* other tools put the time of day into the name */
                 return error_set_param(
                         err, -EINVAL, "snapshot",
                         "invalid snapshot name '%.140s': use up to %d letters, digits, '_', '-' and '.', "

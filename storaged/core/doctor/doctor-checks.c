@@ -183,7 +183,11 @@ static void check_one_storage(Doctor *d, const StorageConfig *s)
                 return;
         }
         if (!s->type || !s->type->has_plugin) {
-                doctor_row(d, "error", "NO_PLUGIN", s->id, advise_on_plugin(s->type_name),
+                /* An unknown type may be a typing mistake. */
+                bool is_harmless =
+                        s->type && !type_has_package(s->type_name) && !storage_is_foreign(d->core->schema, s);
+
+                doctor_row(d, is_harmless ? "info" : "error", "NO_PLUGIN", s->id, advise_on_plugin(s->type_name),
                            "no plugin for type '%s' is installed on this node", s->type_name);
                 return;
         }

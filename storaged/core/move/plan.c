@@ -185,8 +185,10 @@ static bool choose_format(Plan *p)
                 return refuse(p, OBSTACLE_FORMAT, "make one file of it with `qemu-img convert`",
                               "it keeps its data in another file");
         if (wish && !str_eq(wish, p->old_format) && !is_disk)
-                return refuse(p, OBSTACLE_FORMAT, "leave the format out", "format '%s' can't be converted",
-                              p->old_format);
+                return refuse(p, OBSTACLE_FORMAT,
+                              str_eq(p->old_format, "subvol") ? "leave the format out, or use `pct move-volume`"
+                                                              : "leave the format out",
+                              "format '%s' can't be converted", p->old_format);
         p->format = wish ? wish : p->old_format;
         if (!is_disk)
                 p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";

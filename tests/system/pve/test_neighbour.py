@@ -28,7 +28,7 @@ class Site(DaemonTest):
 
 class Alone(Site):
     def test_nothing_changes_without_proxmox(self):
-        self.assertEqual(self.findings(), {("tank", "error", "NO_PLUGIN"), ("linstor", "error", "NO_PLUGIN")})
+        self.assertEqual(self.findings(), {("tank", "info", "NO_PLUGIN"), ("linstor", "error", "NO_PLUGIN")})
         self.assertEqual(len(self.d.pvesm("config", "check", "--output-format", "json", check=False).json["warnings"]), 2)
         self.assertIn("`pvesm set st`", self.duplicate())
         self.assertEqual(self.d.get("/version")["command"], "pvesm")
