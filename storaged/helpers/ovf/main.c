@@ -202,10 +202,27 @@ static int add_interface(Appliance *a, const xmlNode *item)
         return json_add_string(row, "model", model) < 0 ? -ENOMEM : json_add(a->net, slot, TAKE(row));
 }
 
+/* An appliance may come in several sizes. Without a default, the first one counts. */
+static bool is_in_default_size(const Appliance *a, const xmlNode *item)
+{
+        const xmlNode *sizes = child(a->envelope, "DeploymentOptionSection");
+        const xmlNode *marked = child_with(sizes, "Configuration", "default", "true")
+                                        ?: child_with(sizes, "Configuration", "default", "1");
+        const char *bound = attribute(item, "bound");
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (str_eq(bound, "min") || str_eq(bound, "max"))
+                return false;
+        (void) strlist_split(&ids, attribute(item, "configuration"), " ,");
+        return !sizes || ids.n == 0 || strlist_has(&ids, attribute(marked ?: child(sizes, "Configuration"), "id"));
+}
+
 static int add_item(Appliance *a, const xmlNode *item)
 {
         const char *quantity = value(item, "VirtualQuantity");
 
+        if (!is_in_default_size(a, item))
+                return 0;
         switch (number(value(item, "ResourceType"))) {
         case CPU:
                 return json_add_uint(a->args, "cores", number(quantity));

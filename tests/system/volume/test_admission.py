@@ -30,8 +30,10 @@ DESCRIPTION = """<?xml version="1.0"?>
 <References><File ovf:id="f1" ovf:href="disk one.vmdk"/><File ovf:id="f2" ovf:href="two.raw"/></References>
 <DiskSection><Disk ovf:diskId="d1" ovf:fileRef="f1" ovf:capacity="40" ovf:capacityAllocationUnits="byte * 2^30"/>
   <Disk ovf:diskId="d2" ovf:fileRef="f2" ovf:capacity="4096"/></DiskSection>
+<DeploymentOptionSection><Configuration ovf:id="big"/><Configuration ovf:id="s" ovf:default="true"/></DeploymentOptionSection>
 <VirtualSystem ovf:id="vm"><Name>Web  server (1)</Name><OperatingSystemSection ovf:id="96"/><VirtualHardwareSection>
-  <Item><r:ResourceType>3</r:ResourceType><r:VirtualQuantity>2</r:VirtualQuantity></Item>
+  <Item ovf:configuration="xs s"><r:ResourceType>3</r:ResourceType><r:VirtualQuantity>2</r:VirtualQuantity></Item>
+  <Item ovf:configuration="big"><r:ResourceType>3</r:ResourceType><r:VirtualQuantity>24</r:VirtualQuantity></Item>
   <Item><r:ResourceType>4</r:ResourceType><r:VirtualQuantity>4</r:VirtualQuantity><r:AllocationUnits>byte * 2^30</r:AllocationUnits></Item>
   <Item><r:ResourceType>6</r:ResourceType><r:InstanceID>7</r:InstanceID></Item>
   <Item><r:ResourceType>20</r:ResourceType><r:InstanceID>8</r:InstanceID></Item>
