@@ -11,7 +11,7 @@
 
 #include "common-lvm/cmd.h"
 #include "common-lvm/dm.h"
-#include "common-lvm/mda.h"
+#include "common/mda.h"
 
 #define VG_UUID_BYTES 39 /* including dashes and the NUL */
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "common-lvm/mda.c"
+#include "common/mda.c"
 
 #include "base/fs.h"
 

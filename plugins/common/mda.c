@@ -11,7 +11,7 @@
  * the same length and CRC. That takes hundreds of commits between two reads of this node, and even then the probability
  * is 1 in 2^32.
  */
-#include "common-lvm/mda.h"
+#include "common/mda.h"
 
 #include <endian.h>
 #include <errno.h>
