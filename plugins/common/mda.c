@@ -74,21 +74,16 @@ int mda_parse_label(const unsigned char *bytes, size_t n, MdaLabel *ret)
 {
         for (size_t sector = 0; sector < LABEL_SECTORS && (sector + 1) * MDA_SECTOR <= n; sector++) {
                 const unsigned char *p = bytes + sector * MDA_SECTOR;
-                MdaLabel label = { 0 };
                 uint32_t content;
-                int r;
 
                 if (memcmp(p, LABEL_ID, 8) != 0 || memcmp(p + 24, LABEL_TYPE, 8) != 0 || le64(p + 8) != sector)
                         continue;
                 content = le32(p + LABEL_CONTENT);
                 if (content < 32 || content > MDA_SECTOR - AREAS_BEGIN - 2 * AREA_BYTES)
                         return -EBADMSG;
-                memcpy(label.pv_uuid, p + content, PV_UUID_BYTES);
-                r = parse_areas(p + content + AREAS_BEGIN, MDA_SECTOR - content - AREAS_BEGIN, &label);
-                if (r < 0)
-                        return r;
-                *ret = label;
-                return 0;
+                *ret = (MdaLabel) { 0 };
+                memcpy(ret->pv_uuid, p + content, PV_UUID_BYTES);
+                return parse_areas(p + content + AREAS_BEGIN, MDA_SECTOR - content - AREAS_BEGIN, ret);
         }
         return -EBADMSG;
 }
@@ -97,7 +92,9 @@ int mda_parse_header(const unsigned char *bytes, size_t n, MdaLocation *ret)
 {
         if (n < MDA_HEADER_BYTES || memcmp(bytes + 4, HEADER_MAGIC, 16) != 0 || le32(bytes + 20) != HEADER_VERSION)
                 return -EBADMSG;
-        *ret = (MdaLocation) { .offset = le64(bytes + HEADER_LOCATIONS),
+        *ret = (MdaLocation) { .area_start = le64(bytes + 24),
+                               .area_size = le64(bytes + 32),
+                               .offset = le64(bytes + HEADER_LOCATIONS),
                                .size = le64(bytes + HEADER_LOCATIONS + 8),
                                .checksum = le32(bytes + HEADER_LOCATIONS + 16),
                                .flags = le32(bytes + HEADER_LOCATIONS + 20) };

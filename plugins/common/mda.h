@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Reads the metadata areas of a physical volume directly, only to find out whether the VG has changed. Layout:
- * lib/format_text/layout.h in lvm2. The input is not trusted; fuzzed.
+ * Reads the metadata areas of a physical volume without LVM. Layout: lib/format_text/layout.h in lvm2.
+ * The input is not trusted; fuzzed.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,6 +12,7 @@
 #define MDA_LABEL_BYTES 4096u /* the label is in one of the first four sectors (with 4K sectors, in the first) */
 #define MDA_AREAS_MAX 2
 #define MDA_HEADER_BYTES MDA_SECTOR
+#define MDA_IGNORED 1u /* a flag of a location: pvchange --metadataignore */
 
 /* The positions of the metadata areas. */
 typedef struct MdaLabel {
@@ -22,11 +23,15 @@ typedef struct MdaLabel {
 
 /* The position of the committed metadata in its area, and its checksum. Each commit uses another position. */
 typedef struct MdaLocation {
+        uint64_t area_start, area_size;
         uint64_t offset, size;
         uint32_t checksum, flags;
 } MdaLocation;
 
-/* 0; -EBADMSG: no label of a physical volume. `bytes`: the first `n` bytes of the device. */
+/*
+ * `bytes`: the first `n` bytes of the device. 0; -EBADMSG: no label of a physical volume, or its list of areas is
+ * damaged; in that case *ret has the UUID.
+ */
 int mda_parse_label(const unsigned char *bytes, size_t n, MdaLabel *ret);
 /* 0; -EBADMSG: no header of a metadata area. If the area is empty, *ret is all zeroes. */
 int mda_parse_header(const unsigned char *bytes, size_t n, MdaLocation *ret);

@@ -8,33 +8,15 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-#define SECTOR 512u
-#define LABEL_SECTORS 4u
-#define UUID_LEN 32u
+#include "common/mda.h"
+
 #define TEXT_MAX 2048u
-#define MDA_MAGIC " LVM2 x[5A%r0N*>"
-#define AREAS_MAX 16u
-
-static uint64_t le64(const uint8_t *p)
-{
-        uint64_t v = 0;
-
-        for (int i = 7; i >= 0; i--)
-                v = v << 8 | p[i];
-        return v;
-}
-
-static uint32_t le32(const uint8_t *p)
-{
-        return (uint32_t) p[0] | (uint32_t) p[1] << 8 | (uint32_t) p[2] << 16 | (uint32_t) p[3] << 24;
-}
 
 /* 32 characters become 6-4-4-4-4-4-6. */
-static void put_uuid(const uint8_t *from, char ret[static 40])
+static void put_uuid(const char *from, char ret[static 40])
 {
         static const unsigned groups[] = { 6, 4, 4, 4, 4, 4, 6 };
         size_t n = 0, at = 0;
@@ -43,7 +25,7 @@ static void put_uuid(const uint8_t *from, char ret[static 40])
                 if (g > 0)
                         ret[n++] = '-';
                 for (unsigned i = 0; i < groups[g]; i++, at++)
-                        ret[n++] = isalnum(from[at]) ? (char) from[at] : '?';
+                        ret[n++] = isalnum((unsigned char) from[at]) ? from[at] : (char) '?';
         }
         ret[n] = '\0';
 }
@@ -84,72 +66,43 @@ static int parse_text(const char *text, LvmLabel *l)
 /* 1: no text, because the area is empty or unused. */
 static int read_area(lvm_read_fn fn, void *userdata, uint64_t at, LvmLabel *l)
 {
-        uint8_t header[SECTOR];
+        uint8_t header[MDA_HEADER_BYTES];
         char text[TEXT_MAX + 1];
-        uint64_t start, size, offset, len;
+        MdaLocation place;
+        uint64_t len;
         int n = fn(userdata, at, header, sizeof(header));
 
-        if (n != (int) sizeof(header) || memcmp(header + 4, MDA_MAGIC, 16) != 0)
+        if (n < 0 || mda_parse_header(header, (size_t) n, &place) < 0)
                 return -EINVAL;
-        start = le64(header + 24);
-        size = le64(header + 32);
-        offset = le64(header + 40);
-        len = le64(header + 48);
-        if (offset == 0 || len == 0 || le32(header + 60) & 1) /* this flag means: ignore raw_locn */
+        if (place.offset == 0 || place.size == 0 || place.flags & MDA_IGNORED)
                 return 1;
-        if (start != at || size < SECTOR || offset >= size)
+        if (place.area_start != at || place.offset >= place.area_size)
                 return -EINVAL;
-        if (len > TEXT_MAX)
-                len = TEXT_MAX;
-        if (len > size - offset)
-                len = size - offset; /* the rest is at the start of the area; what we need is never that far */
-        n = fn(userdata, start + offset, (uint8_t *) text, (size_t) len);
+        len = place.size < TEXT_MAX ? place.size : TEXT_MAX;
+        /* The rest of the text is at the start of the area; what we need is never that far. */
+        if (len > place.area_size - place.offset)
+                len = place.area_size - place.offset;
+        n = fn(userdata, at + place.offset, (uint8_t *) text, (size_t) len);
         if (n <= 0)
                 return -EINVAL;
         text[n] = '\0';
         return parse_text(text, l);
 }
 
-/* Data areas, a zero, metadata areas, a zero: pairs of offset and size. */
-static int read_areas(lvm_read_fn fn, void *userdata, const uint8_t *sector, size_t at, LvmLabel *l)
-{
-        bool is_metadata = false;
-        int r = 1;
-
-        for (unsigned i = 0; i < AREAS_MAX && at + 16 <= SECTOR; i++, at += 16) {
-                uint64_t offset = le64(sector + at);
-
-                if (offset == 0) {
-                        if (is_metadata)
-                                break;
-                        is_metadata = true;
-                } else if (is_metadata && r != 0) {
-                        r = read_area(fn, userdata, offset, l);
-                }
-        }
-        return r > 0 ? 0 : r;
-}
-
 int lvm_label_read(lvm_read_fn fn, void *userdata, LvmLabel *ret)
 {
-        uint8_t buf[LABEL_SECTORS * SECTOR];
-        LvmLabel l = { 0 };
+        uint8_t buf[MDA_LABEL_BYTES];
+        MdaLabel label = { 0 };
         int n = fn(userdata, 0, buf, sizeof(buf)), r;
 
         if (n < 0)
                 return n;
-        for (unsigned i = 0; i < (unsigned) n / SECTOR; i++) {
-                const uint8_t *s = buf + (size_t) i * SECTOR;
-                uint32_t header = le32(s + 20);
-
-                if (memcmp(s, "LABELONE", 8) != 0 || memcmp(s + 24, "LVM2 001", 8) != 0)
-                        continue;
-                if (header < 32 || header > SECTOR - UUID_LEN - 8)
-                        return -ENODATA;
-                put_uuid(s + header, l.pv_uuid);
-                r = read_areas(fn, userdata, s, header + UUID_LEN + 8, &l);
-                *ret = l;
-                return r;
-        }
-        return -ENODATA;
+        r = mda_parse_label(buf, (size_t) n, &label) < 0 ? -EINVAL : 1;
+        if (r < 0 && !label.pv_uuid[0])
+                return -ENODATA;
+        *ret = (LvmLabel) { 0 };
+        put_uuid(label.pv_uuid, ret->pv_uuid);
+        for (size_t i = 0; i < label.n_areas && r != 0; i++)
+                r = read_area(fn, userdata, label.offset[i], ret);
+        return r > 0 ? 0 : r;
 }

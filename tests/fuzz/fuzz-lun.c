@@ -10,6 +10,7 @@
 #include "multipath/identify.c"
 #include "multipath/lvmlabel.c"
 #include "multipath/maps.c"
+#include "common/mda.c"
 #include "common/sysfs.c"
 #include "common/vpd.c"
 

@@ -10,6 +10,7 @@
 #include "multipath/identify.c"
 #include "multipath/lvmlabel.c"
 #include "multipath/maps.c"
+#include "common/mda.c"
 #include "common/sysfs.c"
 #include "common/vpd.c"
 
@@ -71,7 +72,7 @@ static void broken_metadata_keeps_the_pv(void **state)
 
         (void) state;
         load("tests/data/san/pv.bin", pv, sizeof(pv), &pv_len);
-        magic = memmem(pv, pv_len, MDA_MAGIC, 16);
+        magic = memmem(pv, pv_len, HEADER_MAGIC, 16);
         assert_non_null(magic);
         magic[3] ^= 1;
         assert_int_equal(lvm_label_read(read_pv, NULL, &l), -EINVAL);
