@@ -6,7 +6,6 @@
  */
 #include "common-lvm/dm.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -17,6 +16,8 @@
 #include <libdevmapper.h>
 
 #include <storaged/cleanup.h>
+
+#include "base/procfs.h"
 
 #define UUID_PREFIX "LVM-"
 #define UUID_BYTES 32u
@@ -255,38 +256,28 @@ int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, struct
 
 /* --- who has it open */
 
-static int tell_process(const char *pid, DmOpenerFn fn, void *userdata)
+typedef struct OpenerSearch {
+        DmOpenerFn fn;
+        void *userdata;
+        char device[32];
+        pid_t last; /* a process is reported once */
+} OpenerSearch;
+
+static int report_opener(void *search, const OpenFile *file)
 {
         char path[64], name[64] = "", what[128];
         AUTO(fclosep) FILE *f = NULL;
+        OpenerSearch *s = search;
 
-        (void) snprintf(path, sizeof(path), "/proc/%.20s/comm", pid);
+        if (file->pid == s->last || strcmp(file->path, s->device) != 0)
+                return 0;
+        s->last = file->pid;
+        (void) snprintf(path, sizeof(path), "/proc/%d/comm", file->pid);
         f = fopen(path, "re");
         if (f && fgets(name, sizeof(name), f))
                 name[strcspn(name, "\n")] = '\0';
-        (void) snprintf(what, sizeof(what), "process %.20s (%s)", pid, name[0] ? name : "gone");
-        return fn(userdata, what);
-}
-
-/* Reads the links without following them: a descriptor on a dead NFS server would block us. */
-static bool has_open(const char *pid, const char *device)
-{
-        char path[64], target[PATH_MAX];
-        AUTO(closedirp) DIR *d = NULL;
-        const struct dirent *e;
-
-        (void) snprintf(path, sizeof(path), "/proc/%.20s/fd", pid);
-        d = opendir(path);
-        while (d && (e = readdir(d))) {
-                ssize_t n = readlinkat(dirfd(d), e->d_name, target, sizeof(target) - 1);
-
-                if (n <= 0)
-                        continue;
-                target[n] = '\0';
-                if (strcmp(target, device) == 0)
-                        return true;
-        }
-        return false;
+        (void) snprintf(what, sizeof(what), "process %d (%s)", file->pid, name[0] ? name : "gone");
+        return s->fn(s->userdata, what);
 }
 
 static int each_holder_device(unsigned minor, DmOpenerFn fn, void *userdata)
@@ -309,14 +300,8 @@ static int each_holder_device(unsigned minor, DmOpenerFn fn, void *userdata)
 
 int dm_each_opener(unsigned minor, DmOpenerFn fn, void *userdata)
 {
-        AUTO(closedirp) DIR *d = opendir("/proc");
-        const struct dirent *e;
-        char device[32];
-        int r = each_holder_device(minor, fn, userdata);
+        OpenerSearch s = { fn, userdata };
 
-        (void) snprintf(device, sizeof(device), "/dev/dm-%u", minor);
-        while (r == 0 && d && (e = readdir(d)))
-                if (isdigit((unsigned char) e->d_name[0]) && has_open(e->d_name, device))
-                        r = tell_process(e->d_name, fn, userdata);
-        return r;
+        (void) snprintf(s.device, sizeof(s.device), "/dev/dm-%u", minor);
+        return each_holder_device(minor, fn, userdata) ?: procfs_each_file(report_opener, &s);
 }

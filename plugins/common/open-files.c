@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads /proc/PID/fd. Files are compared by inode, as QEMU may have opened them under a name that they no longer have.
- */
+/* Files are compared by inode, as QEMU may have opened them under a name that they no longer have. */
 #include "common/open-files.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -14,51 +12,43 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/procfs.h"
+
 #define GROWTH 1024
 
-DEFINE_CLEANUP(DIR *, closedir)
-
-struct OpenFile {
+struct OpenInode {
         uint64_t dev, inode; /* of a block device: its number, and 0 */
         bool is_written;
 };
 
 /* Uses only what the kernel has cached: the descriptor may be on a dead NFS server. */
-static bool identify(int dir, const char *name, OpenFile *ret)
+static bool identify(int dir, const char *name, OpenInode *ret)
 {
         struct statx st;
 
         if (statx(dir, name, AT_STATX_DONT_SYNC | AT_EMPTY_PATH, STATX_TYPE | STATX_INO, &st) < 0)
                 return false;
-        *ret = S_ISBLK(st.stx_mode) ? (OpenFile) { makedev(st.stx_rdev_major, st.stx_rdev_minor) }
-                                    : (OpenFile) { makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino };
+        *ret = S_ISBLK(st.stx_mode) ? (OpenInode) { makedev(st.stx_rdev_major, st.stx_rdev_minor) }
+                                    : (OpenInode) { makedev(st.stx_dev_major, st.stx_dev_minor), st.stx_ino };
         return S_ISBLK(st.stx_mode) || S_ISREG(st.stx_mode);
 }
 
-static int add_process(OpenFiles *o, const char *pid)
+static int add_file(void *userdata, const OpenFile *file)
 {
-        AUTO(closedirp) DIR *d = NULL;
-        const struct dirent *e;
-        char path[64];
+        OpenFiles *o = userdata;
+        OpenInode f;
 
-        (void) snprintf(path, sizeof(path), "/proc/%.20s/fd", pid);
-        d = opendir(path);
-        while (d && (e = readdir(d))) {
-                struct stat link;
-                OpenFile f;
+        if (!identify(AT_FDCWD, file->link, &f) || file->pid == getpid())
+                return 0;
+        if (o->n % GROWTH == 0) {
+                OpenInode *more = reallocarray(o->files, o->n + GROWTH, sizeof(*more));
 
-                if (!identify(dirfd(d), e->d_name, &f) || fstatat(dirfd(d), e->d_name, &link, AT_SYMLINK_NOFOLLOW) < 0)
-                        continue;
-                if (o->n % GROWTH == 0) {
-                        OpenFile *more = reallocarray(o->files, o->n + GROWTH, sizeof(*more));
-
-                        if (!more)
-                                return -ENOMEM;
-                        o->files = more;
-                }
-                f.is_written = link.st_mode & S_IWUSR; /* the link has the mode of the descriptor */
-                o->files[o->n++] = f;
+                if (!more)
+                        return -ENOMEM;
+                o->files = more;
         }
+        f.is_written = open_file_is_written(file);
+        o->files[o->n++] = f;
         return 0;
 }
 
@@ -71,13 +61,8 @@ void open_files_deinit(OpenFiles *o)
 int open_files_read(OpenFiles *ret, struct storaged_error *err)
 {
         AUTO(open_files_deinit) OpenFiles o = { 0 };
-        AUTO(closedirp) DIR *d = opendir("/proc");
-        const struct dirent *e;
-        int r = d ? 0 : -errno;
+        int r = procfs_each_file(add_file, &o);
 
-        while (r == 0 && (e = readdir(d)))
-                if (atoi(e->d_name) > 0 && atoi(e->d_name) != getpid())
-                        r = add_process(&o, e->d_name);
         if (r < 0)
                 return error_set(err, r, "can't read the open files of processes in /proc: %s", strerror(-r));
         *ret = o;
@@ -89,7 +74,7 @@ bool open_files_has_disk(const OpenFiles *o, const char *path)
 {
         AUTO(globfree) glob_t found = { 0 };
         char pattern[PATH_MAX];
-        OpenFile f;
+        OpenInode f;
 
         (void) snprintf(pattern, sizeof(pattern), "%s{,%s[0-9]*}", path,
                         isdigit((unsigned char) path[strlen(path) - 1]) ? "p" : "");
@@ -109,7 +94,7 @@ int open_files_query(const OpenFiles *o, const char *path, struct storaged_error
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
         int state = HOLDER_NONE;
-        OpenFile f;
+        OpenInode f;
 
         if (fd < 0)
                 return errno == ENOENT ? HOLDER_NONE

@@ -10,10 +10,10 @@ enum HolderState {
         HOLDER_WRITER, /* and nobody else may write */
 };
 
-typedef struct OpenFile OpenFile;
+typedef struct OpenInode OpenInode;
 
 typedef struct OpenFiles {
-        OpenFile *files;
+        OpenInode *files;
         size_t n;
 } OpenFiles;
 

@@ -10,6 +10,7 @@
 #include "base/boot-id.h"
 #include "base/fs.h"
 #include "base/parse.h"
+#include "base/procfs.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -145,40 +146,36 @@ static int add_process(pid_t pid, const char *root, json_object *rows)
         if (r >= 0)
                 r = qemu_args_parse(cmdline, len, &row);
         if (r < 0 || !belongs_to(pid, row, root))
-                return r == -ESRCH ? 0 : r;
+                return r >= 0 || r == -ESRCH ? 0 : r;
         if (json_add_int(row, "pid", pid) < 0 || json_add_string(row, "started", start) < 0)
                 return -ENOMEM;
         return json_push(rows, TAKE(row));
 }
 
+typedef struct Listing {
+        const char *root;
+        json_object *rows; /* NULL: the first QEMU ends the walk */
+} Listing;
+
+static int add_if_qemu(void *listing, pid_t pid)
+{
+        const Listing *l = listing;
+
+        if (!guest_process_is_qemu(pid))
+                return 0;
+        return l->rows ? add_process(pid, l->root, l->rows) : 1;
+}
+
 int guest_process_list_qemu(const char *root, json_object *rows)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = fs_list_dir("/proc", &names);
-
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                uint64_t pid;
-
-                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid))
-                        r = add_process((pid_t) pid, root, rows);
-        }
-        return r;
+        return rows ? procfs_each_process(add_if_qemu, &(Listing) { root, rows }) : -ENOMEM;
 }
 
 bool guest_process_any_qemu(const char *root)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO_JSON *rows = json_object_new_array();
-        uint64_t pid;
+        AUTO_JSON *rows = root[0] ? json_object_new_array() : NULL;
 
-        if (root[0])
-                return guest_process_list_qemu(root, rows) < 0 || json_count_rows(rows) > 0;
-        if (fs_list_dir("/proc", &names) < 0)
-                return true;
-        for (size_t i = 0; i < names.n; i++)
-                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid))
-                        return true;
-        return false;
+        return procfs_each_process(add_if_qemu, &(Listing) { root, rows }) != 0 || json_count_rows(rows) > 0;
 }
 
 /* `end` follows the columns "Type St Inode" of a line in /proc/net/unix. */
@@ -215,42 +212,10 @@ int guest_process_list_containers(const char *root, json_object *vmids)
         return r;
 }
 
-int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile *f), void *userdata)
-{
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        char link[64];
-        int r;
-
-        (void) snprintf(link, sizeof(link), "/proc/%d/fd", pid);
-        r = fs_list_dir(link, &names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                char path[PATH_MAX] = "";
-                struct stat st;
-
-                /* The link's mode is that of the descriptor. Neither call touches the file, whose server may hang. */
-                (void) snprintf(link, sizeof(link), "/proc/%d/fd/%s", pid, names.items[i]);
-                if (lstat(link, &st) == 0 && readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/')
-                        r = fn(userdata, &(OpenFile) { path, link, st.st_mode & S_IWUSR });
-        }
-        return r == -ENOENT || r == -ESRCH ? 0 : r;
-}
-
 bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE])
 {
         struct stat st;
 
         return stat(path, &st) == 0 && S_ISBLK(st.st_mode) &&
                snprintf(ret, GUEST_DEVICE_SIZE, "%ju", (uintmax_t) st.st_rdev) > 0;
-}
-
-uint64_t guest_process_get_inode(const OpenFile *f)
-{
-        const char *number = strrchr(f->link, '/'), *line;
-        AUTO(freep) char *path = NULL, *text = NULL;
-
-        if (str_printf(&path, "%.*sinfo%s", (int) (number - f->link), f->link, number) < 0 ||
-            fs_read_file(path, FILE_MAX, &text, NULL) < 0)
-                return 0;
-        line = strstr(text, "\nino:");
-        return line ? strtoull(line + strlen("\nino:"), NULL, 10) : 0;
 }

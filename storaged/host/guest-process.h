@@ -23,15 +23,6 @@ const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size);
 bool guest_process_any_qemu(const char *root);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
-typedef struct OpenFile {
-        const char *path; /* as the kernel shows it: without links, and wrong once its mount was detached */
-        const char *link; /* /proc/PID/fd/N */
-        bool is_written;
-} OpenFile;
-/* Calls `fn` for each file that it has open, until that fails. The files themselves are not touched. */
-int guest_process_each_file(pid_t pid, int (*fn)(void *userdata, const OpenFile *f), void *userdata);
-/* Likewise without touching it; 0 if the kernel does not tell. */
-uint64_t guest_process_get_inode(const OpenFile *f);
 #define GUEST_DEVICE_SIZE 24
 /* The number of the block device at that path, as text; false: it is none. This does touch the file. */
 bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);

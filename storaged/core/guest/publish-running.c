@@ -11,7 +11,7 @@
 #include <sys/utsname.h>
 
 #include "base/boot-id.h"
-#include "base/parse.h"
+#include "base/procfs.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/definitions.h"
@@ -98,35 +98,31 @@ static void add_kernel(StrBuf *text)
                 strbuf_addf(text, " %.*s", (int) strcspn(at, " "), at);
 }
 
-static int add_process(Sketch *s, pid_t pid)
+static int add_process(void *sketch, pid_t pid)
 {
+        Sketch *s = sketch;
         char name[64];
 
         if (guest_process_is_qemu(pid)) {
                 strbuf_addf(&s->text, "\n%d", pid);
-                return guest_process_each_file(pid, add_file, &s->text);
+                return procfs_each_file_of(pid, add_file, &s->text);
         }
         if (!s->wants_others || !guest_process_describe_foreign(pid, name, sizeof(name)))
                 return 0;
-        return guest_process_each_file(pid, add_image, &s->others);
+        return procfs_each_file_of(pid, add_image, &s->others);
 }
 
 static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO_JSON *containers = json_object_new_array();
         Sketch *s = data;
-        uint64_t pid;
         int r = containers ? guest_process_list_containers(s->root, containers) : -ENOMEM;
 
         (void) is_ending;
         JSON_EACH (vmid, containers)
                 strbuf_addf(&s->text, "\nct %s", json_object_get_string(vmid));
         if (r >= 0)
-                r = fs_list_dir("/proc", &names);
-        VEC_EACH (name, &names)
-                if (r >= 0 && parse_u64(*name, &pid) >= 0)
-                        r = add_process(s, (pid_t) pid);
+                r = procfs_each_process(add_process, s);
         if (s->wants_others)
                 add_kernel(&s->others);
         if (r >= 0)

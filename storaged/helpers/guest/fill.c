@@ -4,6 +4,7 @@
 
 #include <poll.h>
 
+#include "base/procfs.h"
 #include "base/vec.h"
 #include "helpers/guest/qmp.h"
 #include "helpers/guest/stack.h"
@@ -25,7 +26,7 @@ static int add_device(void *userdata, const OpenFile *f)
         Users *u = userdata;
 
         if (!str_skip(f->path, "/dev/") || !guest_process_name_device(f->link, device) ||
-            (json_get(u->devices, device) && !f->is_written))
+            (json_get(u->devices, device) && !open_file_is_written(f)))
                 return 0;
         u->has_any = true;
         return json_add_uint(u->devices, device, u->index);
@@ -47,7 +48,7 @@ static int add_user(json_object *process, json_object *guests, json_object *devi
         static const char *const members[] = { "name", "uuid", "pid", "started", NULL };
         json_object *monitors = json_get(process, "monitors"), *row;
         Users u = { devices, json_count_rows(guests) };
-        int r = guest_process_each_file((pid_t) json_get_int(process, "pid", 0), add_device, &u);
+        int r = procfs_each_file_of((pid_t) json_get_int(process, "pid", 0), add_device, &u);
 
         if (r < 0 || !u.has_any)
                 return r;

@@ -9,7 +9,7 @@
 #include <sys/ioctl.h>
 
 #include "base/fs.h"
-#include "base/parse.h"
+#include "base/procfs.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "host/guest-process.h"
@@ -23,19 +23,25 @@ DEFINE_CLEANUP(FILE *, endmntent)
 
 typedef struct Files {
         json_object *places;
-        const Subject *subject;
+        Subject *subject;
         json_object *written, *read;
+        json_object *others; /* the rows of those who are not guests */
 } Files;
 
 void subject_init(Subject *s, json_object *places, const char *volid)
 {
+        if (volid && place_name(places, volid, &s->path) >= 0 && s->path[0] == '/')
+                s->volid = volid;
+}
+
+static bool subject_is_file(Subject *s)
+{
         AUTO(lookup_deinit) Lookup found = { 0 };
 
-        if (!volid || place_name(places, volid, &s->path) < 0 || s->path[0] != '/')
-                return;
-        s->volid = volid;
-        if (lookup_path(s->path, &found) >= 0 && S_ISREG(found.st.st_mode))
+        if (s->volid && !s->is_looked_up && lookup_path(s->path, &found) >= 0 && S_ISREG(found.st.st_mode))
                 s->st = found.st;
+        s->is_looked_up = true;
+        return s->st.st_ino != 0;
 }
 
 void subject_deinit(Subject *s)
@@ -47,11 +53,11 @@ void subject_deinit(Subject *s)
  * The volume may have been opened through a link, another mount, or a mount that was detached since. A new mount of an
  * export may be another device, so the name has to do if the path leads to no storage.
  */
-static bool is_subject(const Subject *s, const OpenFile *f, bool is_located)
+static bool is_subject(Subject *s, const OpenFile *f, bool is_located)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
 
-        if (s->st.st_ino == 0 || guest_process_get_inode(f) != s->st.st_ino)
+        if (!subject_is_file(s) || open_file_get_inode(f) != s->st.st_ino)
                 return false;
         if (!is_located && str_eq(strrchr(f->path, '/'), strrchr(s->path, '/')))
                 return true;
@@ -61,7 +67,7 @@ static bool is_subject(const Subject *s, const OpenFile *f, bool is_located)
 static int add_file(void *userdata, const OpenFile *f)
 {
         const Files *files = userdata;
-        json_object *volids = f->is_written ? files->written : files->read;
+        json_object *volids = open_file_is_written(f) ? files->written : files->read;
         size_t n_before = json_count_rows(volids);
         int r = place_find_open(files->places, f->path, volids);
 
@@ -70,9 +76,9 @@ static int add_file(void *userdata, const OpenFile *f)
         return r;
 }
 
-int open_files_of_guest(pid_t pid, json_object *places, const Subject *s, json_object *written, json_object *read)
+int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object *written, json_object *read)
 {
-        return guest_process_each_file(pid, add_file, &(Files) { places, s, written, read });
+        return procfs_each_file_of(pid, add_file, &(Files) { places, s, written, read });
 }
 
 /* --- whoever is not a guest */
@@ -89,17 +95,26 @@ static bool is_volume_device(const char *path)
                access(entry, F_OK) == 0;
 }
 
-/* A node has many descriptors, so the name decides which get a closer look. udev reads each device that has changed. */
-static bool may_matter(const Subject *s, const char *path, bool is_written)
+/* A node has many descriptors, so the name decides which get a closer look. */
+static bool may_matter(const Subject *s, const char *path)
 {
         if (path_is_device(path))
-                return is_written && is_volume_device(path);
+                return is_volume_device(path);
         return !s->volid || strstr(path, volid_get_file_name(s->volid));
 }
 
+/* Readers of devices don't count: udev reads each one that has changed. */
 static int add_other_file(void *userdata, const OpenFile *f)
 {
-        return may_matter(((const Files *) userdata)->subject, f->path, f->is_written) ? add_file(userdata, f) : 0;
+        const Files *files = userdata;
+        char id[ID_MAX];
+
+        if (!may_matter(files->subject, f->path) || (path_is_device(f->path) && !open_file_is_written(f)))
+                return 0;
+        /* The log of storaged's own task has the volume in its name. */
+        if (files->subject->volid && !guest_process_describe_foreign(f->pid, id, sizeof(id)))
+                return 0;
+        return add_file(userdata, f);
 }
 
 static bool has_any(const Files *files)
@@ -108,7 +123,7 @@ static bool has_any(const Files *files)
 }
 
 /* Takes what `files` has collected, and leaves it empty for the next one. `id` NULL: drops it. */
-static int add_other(Files *files, const char *id, json_object *guests)
+static int add_other(Files *files, const char *id)
 {
         AUTO_JSON *written = files->written, *read = files->read;
         json_object *row;
@@ -119,44 +134,35 @@ static int add_other(Files *files, const char *id, json_object *guests)
                 return -ENOMEM;
         if (!id)
                 return 0;
-        row = json_push_object(guests);
+        row = json_push_object(files->others);
         if (json_add_string(row, "id", id) < 0 || json_add_string(row, "owner", guest_owners[GUEST_NONE].name) < 0 ||
             json_add_bool01(row, "running", true) < 0 || json_add(row, "open", TAKE(written)) < 0)
                 return -ENOMEM;
         return json_add(row, "read", TAKE(read));
 }
 
-static int add_processes(Files *files, json_object *guests)
+static int add_process(void *userdata, pid_t pid)
 {
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = fs_list_dir("/proc", &names);
+        Files *files = userdata;
+        char id[ID_MAX];
+        int r = guest_process_is_qemu(pid) ? 0 : procfs_each_file_of(pid, add_other_file, files);
 
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
-                char id[ID_MAX];
-                uint64_t pid;
-
-                if (parse_u64(names.items[i], &pid) < 0 || guest_process_is_qemu((pid_t) pid))
-                        continue;
-                r = guest_process_each_file((pid_t) pid, add_other_file, files);
-                if (r == -EACCES || r == -EPERM) /* storaged does not run as root */
-                        r = 0;
-                if (r >= 0 && has_any(files))
-                        r = add_other(files, guest_process_describe_foreign((pid_t) pid, id, sizeof(id)), guests);
-        }
-        return r;
+        if (r == -EACCES || r == -EPERM) /* storaged does not run as root */
+                r = 0;
+        return r >= 0 && has_any(files) ? add_other(files, guest_process_describe_foreign(pid, id, sizeof(id))) : r;
 }
 
 /* The path in sysfs is that of the mount through which the file was attached. */
-static bool loop_has_subject(const Subject *s, const char *device)
+static bool loop_has_subject(Subject *s, const char *device)
 {
-        AUTO(closep) int fd = s->st.st_ino != 0 ? open(device, O_RDONLY | O_CLOEXEC) : -EBADF;
+        AUTO(closep) int fd = subject_is_file(s) ? open(device, O_RDONLY | O_CLOEXEC) : -EBADF;
         struct loop_info64 info;
 
         return fd >= 0 && ioctl(fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_inode == s->st.st_ino &&
                info.lo_device == s->st.st_dev;
 }
 
-static int add_loop(Files *files, const char *name, json_object *guests)
+static int add_loop(Files *files, const char *name)
 {
         AUTO(freep) char *backing = NULL, *readonly = NULL;
         char path[64], id[ID_MAX];
@@ -167,7 +173,7 @@ static int add_loop(Files *files, const char *name, json_object *guests)
         if (fs_read_file(path, 2 * PATH_MAX, &backing, NULL) < 0)
                 return 0; /* it was detached meanwhile */
         backing[strcspn(backing, "\n")] = '\0';
-        if (!may_matter(files->subject, backing, true))
+        if (!may_matter(files->subject, backing))
                 return 0;
         (void) snprintf(path, sizeof(path), "/sys/block/%s/ro", name);
         volids = fs_read_file(path, 16, &readonly, NULL) >= 0 && readonly[0] == '1' ? files->read : files->written;
@@ -176,21 +182,21 @@ static int add_loop(Files *files, const char *name, json_object *guests)
         if (r >= 0 && loop_has_subject(files->subject, path))
                 r = json_push_unique(volids, files->subject->volid);
         (void) snprintf(id, sizeof(id), "loop device %s", path);
-        return r >= 0 && has_any(files) ? add_other(files, id, guests) : r;
+        return r >= 0 && has_any(files) ? add_other(files, id) : r;
 }
 
-static int add_loops(Files *files, json_object *guests)
+static int add_loops(Files *files)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = fs_list_dir("/sys/block", &names);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (str_skip(names.items[i], "loop"))
-                        r = add_loop(files, names.items[i], guests);
+                        r = add_loop(files, names.items[i]);
         return r == -ENOENT ? 0 : r;
 }
 
-static int add_mounts(Files *files, json_object *guests)
+static int add_mounts(Files *files)
 {
         AUTO(endmntentp) FILE *table = setmntent("/proc/self/mounts", "re");
         const struct mntent *m;
@@ -204,18 +210,18 @@ static int add_mounts(Files *files, json_object *guests)
                                        hasmntopt(m, MNTOPT_RO) ? files->read : files->written);
                 (void) snprintf(id, sizeof(id), "the mount at %s", m->mnt_dir);
                 if (r >= 0 && has_any(files))
-                        r = add_other(files, id, guests);
+                        r = add_other(files, id);
         }
         return r;
 }
 
-int open_files_of_others(json_object *places, const Subject *s, json_object *guests)
+int open_files_of_others(json_object *places, Subject *s, json_object *guests)
 {
-        Files files = { places, s, json_object_new_array(), json_object_new_array() };
-        int r = files.written && files.read ? add_processes(&files, guests) : -ENOMEM;
+        Files files = { places, s, json_object_new_array(), json_object_new_array(), guests };
+        int r = files.written && files.read ? procfs_each_process(add_process, &files) : -ENOMEM;
 
         if (r >= 0)
-                r = add_loops(&files, guests) ?: add_mounts(&files, guests);
+                r = add_loops(&files) ?: add_mounts(&files);
         json_object_put(files.written);
         json_object_put(files.read);
         return r;

@@ -9,7 +9,8 @@
 typedef struct Subject {
         const char *volid;
         char *path;
-        struct stat st; /* st_ino is 0 if it is not a file, or can't be reached */
+        bool is_looked_up; /* only once an open file may be it, because its storage may hang */
+        struct stat st;    /* st_ino is 0 if it is not a file, or can't be reached */
 } Subject;
 
 /* `volid` is borrowed, and may be NULL. */
@@ -17,9 +18,9 @@ void subject_init(Subject *s, json_object *places, const char *volid);
 void subject_deinit(Subject *s);
 
 /* Appends the ids of the volumes that a guest's process has open. */
-int open_files_of_guest(pid_t pid, json_object *places, const Subject *s, json_object *written, json_object *read);
+int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object *written, json_object *read);
 /*
  * Appends the other processes, the loop devices and the mounts that have a volume open, as guests (wire/guest.h) of the
  * owner "none". storaged's own processes are left out.
  */
-int open_files_of_others(json_object *places, const Subject *s, json_object *guests);
+int open_files_of_others(json_object *places, Subject *s, json_object *guests);

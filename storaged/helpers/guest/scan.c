@@ -214,7 +214,7 @@ static bool has_qemu_place(json_object *places, const ScanFilter *only)
 }
 
 /* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
-static int begin_probe(Probe *p, json_object *places, const ScanFilter *only)
+static int begin_probe(Probe *p, json_object *places, ScanFilter *only)
 {
         bool wants_all = (!only->subject.volid && !only->storage) || has_qemu_place(places, only);
         int r;

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The processes of this node, and the files that they have open. Nothing here touches those files, whose server may
+ * hang. Each walk ends when its callback returns anything but 0, and returns that.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+typedef struct OpenFile {
+        const char *path; /* as the kernel shows it: without links, and wrong once its mount was detached */
+        const char *link; /* /proc/PID/fd/N */
+        pid_t pid;
+} OpenFile;
+
+typedef int open_file_fn(void *userdata, const OpenFile *f);
+
+/* It may leave out the kernel's own threads and helpers. */
+int procfs_each_process(int (*fn)(void *userdata, pid_t pid), void *userdata);
+/* Without sockets and pipes. A process that has ended has no files. */
+int procfs_each_file_of(pid_t pid, open_file_fn *fn, void *userdata);
+/* Of all processes. Without CAP_SYS_PTRACE it sees only some. */
+int procfs_each_file(open_file_fn *fn, void *userdata);
+
+/* These ask the kernel again, so look at the path first. */
+bool open_file_is_written(const OpenFile *f);
+/* 0 if the kernel does not tell. */
+uint64_t open_file_get_inode(const OpenFile *f);
