@@ -9,10 +9,14 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
+#include "base/mounts.h"
 #include "base/str.h"
 
-#define TIMEOUT_S 2
+#define TIMEOUT_USEC (2 * USEC_PER_SEC)
+#define SUSPECT_TIMEOUT_USEC (150 * USEC_PER_MSEC)
+#define MOUNT_TABLE_MAX (16u << 20)
 
 typedef struct Attempt {
         char path[PATH_MAX];
@@ -82,10 +86,33 @@ static bool is_silent(const char *path)
         return false;
 }
 
+static bool is_same_mount(const char *table, const char *path, const char *other)
+{
+        Mount a, b;
+
+        return mounts_text_find(table, path, &a) > 0 && mounts_text_find(table, other, &b) > 0 &&
+               str_eq(a.type, b.type) && str_eq(a.source, b.source);
+}
+
+/* A mount that hangs costs one timeout, not one for each directory. In the root file system, a link was to blame. */
+static uint64_t get_timeout_usec(const char *path)
+{
+        AUTO(freep) char *table = NULL;
+
+        if (silent.n == 0 || fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0 ||
+            is_same_mount(table, path, "/"))
+                return TIMEOUT_USEC;
+        for (size_t i = 0; i < silent.n; i++)
+                if (is_same_mount(table, path, silent.items[i]))
+                        return SUSPECT_TIMEOUT_USEC;
+        return TIMEOUT_USEC;
+}
+
 static int attempt(int (*look)(const char *path, Lookup *ret), const char *path, Lookup *ret)
 {
         AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
         struct timespec deadline;
+        uint64_t end_usec;
         pthread_t thread;
 
         if (!a || strlen(path) >= sizeof(a->path))
@@ -94,8 +121,9 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
                 return -ETIMEDOUT;
         a->look = look;
         memcpy(a->path, path, strlen(path));
-        (void) clock_gettime(CLOCK_REALTIME, &deadline);
-        deadline.tv_sec += TIMEOUT_S;
+        end_usec = get_timeout_usec(path);
+        end_usec += clock_usec(CLOCK_REALTIME);
+        deadline = (struct timespec) { (time_t) (end_usec / USEC_PER_SEC), (long) (end_usec % USEC_PER_SEC) * 1000 };
         if (pthread_create(&thread, NULL, attempt_run, a) != 0) {
                 (void) attempt_run(a);
         } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
