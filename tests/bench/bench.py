@@ -365,8 +365,9 @@ class Bench:
     def scale(self, part="Size"):
         program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "scale_figures.py")
         env = {**os.environ, "GUESTS": "300" if self.quick else "3000"}
-        for line in subprocess.run([sys.executable, program, part], env=env, stdout=subprocess.PIPE, text=True, check=False).stdout.splitlines():
-            record(**json.loads(line)) if line.startswith("{") else print(line)
+        with subprocess.Popen([sys.executable, "-u", program, part], env=env, stdout=subprocess.PIPE, text=True) as child:
+            for line in child.stdout:
+                record(**json.loads(line)) if line.startswith("{") else print(line, end="", flush=True)
 
     def sick(self):
         self.scale("Sick")
