@@ -17,7 +17,7 @@ from harness import main
 from populated import GuestNode, PmxcfsNode, Populated
 
 FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
-TURNS = 5
+TURNS, GUEST_TURNS = 5, 9
 IDLE_S = 21  # two of the longest period
 
 
@@ -74,17 +74,21 @@ class Size(Populated):  # type: ignore[misc]
 
 
 class Sick(Populated):  # type: ignore[misc]
+    def time_guest(self) -> dict[str, float]:
+        """These take milliseconds, so they need many turns."""
+        turns = [self.work_on_guest() for _ in range(GUEST_TURNS)]
+        return {what: statistics.median(turn[what] for turn in turns) for what in turns[0]}
+
     def measure(self, sickness: Callable[[Populated], None]) -> None:
         self.populate(6)
-        usual = [self.work() for _ in range(TURNS)]
+        usual, usual_guest = self.work(), self.time_guest()
         sickness(self)
-        sick = [self.work() for _ in range(TURNS)]
-
-        def median(turns: list[dict[str, float]], what: str) -> float:
-            return statistics.median(turn[what] for turn in turns)
-        name = "sick: a node that " + sickness.__name__.replace("_", " ")
-        record(f"{name}: start, stop, migrate", "times", max(median(sick, w) / median(usual, w) for w in ("start", "stop", "migrate")), 1.5)
-        record(f"{name}: the rest, at worst", "s more", max(turn[w] - median(usual, w) for turn in sick for w in turn), 3)
+        sick = [self.work(), self.work()]  # while the sickness is new, and when it is known
+        ratio, worst = max((s / usual_guest[what], what) for what, s in self.time_guest().items())
+        name = "sick: " + sickness.__name__.replace("_", " ")
+        record(f"{name}: {worst}", "times", ratio, 1.5)
+        delay, worst = max((s - usual[what], what) for turn in sick for what, s in turn.items())
+        record(f"{name}: {worst}", "s more", delay, 3)
 
 
 for one in Populated.SICKNESSES:

@@ -20,6 +20,7 @@ import urllib.parse
 from cluster import timed
 from clusterfs import ClusterfsTest, FsNode
 from harness import die_with_parent, is_stopped, run, wait_until
+from qemuguest import QemuGuest
 
 GUEST = "boot: order=scsi0\ncores: 4\nmemory: 8192\nname: guest{vmid}\nscsi0: {0},size=1M\nscsi1: {1},size=1M\n"
 # pmxcfs has its paths built in. Its /etc is a shared mount, so that /etc/pve appears below the node's root, too.
@@ -184,6 +185,17 @@ class Populated(ClusterfsTest):
         self.n3.d.post(self.n3.d.at("sh", "/snapshot"), volume=volume, snapname="daily", reclaim=1)
         wait_until(lambda: any("vm-800" in name for name in os.listdir(f"{self.n1.pve}/priv/lock")), "n3 holds the volume's lock")
 
+    def has_dead_mount_in_an_allocation(self):
+        self.has_dead_mount()
+        client = self.n3.d.connection()
+        self.addCleanup(client.close)
+        client.request("POST", "/api2/json" + self.n3.d.at("sh", "/content"), "vmid=800&filename=&size=1024",
+                       {"Content-Type": "application/x-www-form-urlencoded"})
+
+    def has_qemu_on_a_dead_mount(self):
+        QemuGuest(self, self.n3.d, 1002, [f"{self.tmp}/sh/images/{disks(1002)[0][3:]}"])
+        self.has_dead_mount()
+
     def has_died_during_a_start(self):
         n3 = self.n3
         n3.qm_stop(1002)
@@ -199,19 +211,22 @@ class Populated(ClusterfsTest):
         self.lose(n3)
 
     SICKNESSES = (is_off, has_no_storaged, has_frozen_storaged, has_frozen_clusterfs, has_hung_libvirtd, has_dead_mount,
-                  has_dead_mount_in_a_snapshot, has_died_during_a_start)
+                  has_dead_mount_in_a_snapshot, has_dead_mount_in_an_allocation, has_qemu_on_a_dead_mount, has_died_during_a_start)
+
+    def work_on_guest(self):
+        n1, n2 = self.n1, self.n2
+        steps = {"stop": lambda: n1.qm_stop(1000), "start": lambda: n1.qm_start(1000), "migrate": lambda: n1.qm_migrate(1000, n2)}
+        seconds = {what: timed(fn)[0] for what, fn in steps.items()}
+        n2.qm_migrate(1000, n1)
+        return seconds
 
     def work(self):
         """Everyday work on the other two nodes: {what: seconds}. It leaves everything as it was."""
-        n1, n2, seconds = self.n1, self.n2, {}
+        n1, seconds = self.n1, self.work_on_guest()
 
         def do(what, fn):
             seconds[what], result = timed(fn)
             return result
-        do("stop", lambda: n1.qm_stop(1000))
-        do("start", lambda: n1.qm_start(1000))
-        do("migrate", lambda: n1.qm_migrate(1000, n2))
-        n2.qm_migrate(1000, n1)
         volume = do("allocate", lambda: n1.d.alloc("sh", 900, format="qcow2"))
         do("resize", lambda: n1.d.pvesm("resize", volume, "2G"))
         do("snapshot", lambda: n1.d.pvesm("snapshot", volume, "daily"))

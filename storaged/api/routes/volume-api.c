@@ -36,6 +36,7 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
                 .volname = volname,
                 .args = args,
                 .user = r->user,
+                .is_patient = op == VOLUME_STAT,
                 .is_sync = params_get_bool(&r->params, "sync", false),
         };
         ClaimOptions options = {
@@ -157,9 +158,11 @@ static void resize(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *volname = request_get_volname(r, &err);
-        VolumeCall call = {
-                .op = VOLUME_STAT, .storage = request_get(r, "storage"), .volname = volname, .user = r->user
-        };
+        VolumeCall call = { .op = VOLUME_STAT,
+                            .storage = request_get(r, "storage"),
+                            .volname = volname,
+                            .user = r->user,
+                            .is_patient = true };
 
         if (!volname)
                 request_fail(r, -EINVAL, &err);

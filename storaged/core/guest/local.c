@@ -553,6 +553,7 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
                         log_warning("can't read the headers of the images on storage '%s': %s", batch->storage,
                                     err->text);
                         silent = batch->storage;
+                        storage_note_stall(job_get_core(j), silent);
                         l->found.lacks_layers = true;
                         r = 0;
                 }

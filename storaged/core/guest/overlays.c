@@ -14,6 +14,7 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
+#define STALL_USEC (2 * USEC_PER_SEC)
 #define OWN_TIMEOUT_USEC (80 * USEC_PER_SEC)
 #define OTHER_TIMEOUT_USEC (10 * USEC_PER_SEC)
 
@@ -112,13 +113,18 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                 const StorageConfig *s = find_storage(c, place);
                 const char *rest = s ? str_skip(volid, s->id) : NULL;
                 const char *name = rest && rest[0] == ':' ? volname_canonical(rest + 1) : NULL;
+                uint64_t late_usec = now_usec() + STALL_USEC;
                 AUTO(freep) char *dir = NULL;
+                int r;
 
                 if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
-                        continue; /* the operation itself reports that */
+                        continue; /* the operation reports that, or repeats its check */
                 if (str_printf(&dir, "%s/%.*s", place->dir, (int) strcspn(name, "/"), name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-                return read_directory(j, &places, place->storage, dir, OTHER_TIMEOUT_USEC, v, err);
+                r = read_directory(j, &places, place->storage, dir, OWN_TIMEOUT_USEC, v, err);
+                if (now_usec() > late_usec) /* the other nodes may have given up on its images meanwhile */
+                        storage_note_stall(c, place->storage);
+                return r;
         }
         return 0;
 }

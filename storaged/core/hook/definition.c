@@ -25,7 +25,7 @@ void definition_deinit(Definition *d)
 static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];
-        VolumeCall call = { op, storage };
+        VolumeCall call = { op, storage, .is_patient = op == VOLUME_STAT };
 
         return volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, ret, err);
 }

@@ -65,6 +65,16 @@ static int accept_moved(Job *j, MoveDisk *d, struct storaged_error *err)
         return move_set_text(&d->to, to, err) ?: move_read_path(j, to, &d->to_path, err);
 }
 
+/* The plan would refuse a storage that has only stalled. */
+static int await_storages(Job *j, const MoveSpec *spec, const char *volid, struct storaged_error *err)
+{
+        char source[STORAGE_ID_MAX];
+        const char *volname;
+        int r = volid_split(volid, source, &volname, err) ?: job_storage_await(j, source, err);
+
+        return r ?: job_storage_await(j, spec->storage, err);
+}
+
 static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk **ret, struct storaged_error *err)
 {
         AUTO(move_disk_unrefp) MoveDisk *d = move_disk_new();
@@ -72,7 +82,7 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
 
         if (!d)
                 return error_oom(err);
-        r = wait_for_recovery(j, volid, err);
+        r = await_storages(j, spec, volid, err) ?: wait_for_recovery(j, volid, err);
         if (r >= 0)
                 r = source_read(j, spec->guests, volid, &d->source, err)
                             ?: source_give_vmid(&d->source, spec->vmid, err);

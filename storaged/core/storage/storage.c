@@ -58,7 +58,7 @@ typedef struct StorageRuntime {
         uint64_t pause_usec;                             /* increases while the storage is not well */
         uint64_t retry_usec;                             /* earliest start of the next worker */
         uint64_t activation_usec, activation_pause_usec; /* earliest retry after a failed activation */
-        uint64_t last_crash_usec;
+        uint64_t last_crash_usec, last_stall_usec;
         char why_gone[STORAGED_ERROR_TEXT]; /* why the last worker died */
         VEC(Waiter) waiters;                /* for the refresh that is running */
 } StorageRuntime;
@@ -130,6 +130,8 @@ static void runtime_set_state(StorageRuntime *rt, enum storage_state state, cons
         log_full(state == STORAGE_ACTIVE ? LOG_INFO : LOG_WARNING, 0, &context, "is %s%s%s",
                  storage_state_to_string(state), s->reason[0] ? ": " : "", s->reason);
         rt->table->n_unknown -= s->state == STORAGE_UNKNOWN;
+        if (s->state == STORAGE_UNRESPONSIVE)
+                rt->last_stall_usec = s->checked_usec;
         s->state = state;
         s->since_usec = s->checked_usec;
         if (state != STORAGE_ACTIVE)
@@ -567,29 +569,55 @@ bool storage_may_be_stalled(Core *c, const char *id)
         return rt->is_refreshing && (!rt->queue.head || rt->queue.head->call.done == on_status);
 }
 
+void storage_note_stall(Core *c, const char *id)
+{
+        StorageRuntime *rt = runtime_find(c->storages, id);
+
+        if (rt)
+                rt->last_stall_usec = now_usec();
+}
+
+bool storage_has_stalled_since(Core *c, const char *id, uint64_t usec)
+{
+        const StorageRuntime *rt = runtime_find(c->storages, id);
+
+        return rt && rt->last_stall_usec > usec;
+}
+
 static void on_awaited(void *call)
 {
         job_call_done(call, NULL, NULL);
+}
+
+static int await_refresh(Job *j, const char *id, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        StorageRuntime *rt = runtime_find(c->storages, id);
+        JobCall *call;
+
+        if (!rt || !config_find(c->config, id))
+                return 0;
+        call = job_call_new(j, err, "waiting for storage '%s' to answer", id);
+        if (!call)
+                return err->code;
+        if (rt->has_hung)
+                rt->retry_usec = 0;
+        storage_refresh(c, config_find(c->config, id), on_awaited, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
 /* The pause counts from the last answer, so all who wait share one try. */
 static int refresh_after_pause(Job *j, const char *id, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        StorageRuntime *rt = runtime_find(c->storages, id);
+        const StorageRuntime *rt = runtime_find(c->storages, id);
         uint64_t now = now_usec(), due = rt && !rt->is_refreshing ? rt->status.checked_usec + STALL_PAUSE_USEC : 0;
         int r = due > now ? job_sleep(j, due - now, err) : 0;
-        JobCall *call;
 
         rt = runtime_find(c->storages, id);
-        if (r < 0 || !rt || !config_find(c->config, id) || (rt->status.state == STORAGE_ACTIVE && !rt->is_refreshing))
+        if (r < 0 || !rt || (rt->status.state == STORAGE_ACTIVE && !rt->is_refreshing))
                 return r;
-        call = job_call_new(j, err, "waiting for storage '%s' to answer", id);
-        if (!call)
-                return err->code;
-        rt->retry_usec = 0;
-        storage_refresh(c, config_find(c->config, id), on_awaited, call);
-        return job_call_wait(call, NULL, NULL, NULL, err);
+        return await_refresh(j, id, err);
 }
 
 static enum storage_state get_state(Core *c, const char *id)
@@ -603,8 +631,10 @@ int job_storage_await(Job *j, const char *id, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         bool has_stalled = get_state(c, id) == STORAGE_UNRESPONSIVE;
-        int r = refresh_after_pause(j, id, err);
+        int r = 0;
 
+        if (!has_stalled && (get_state(c, id) == STORAGE_ACTIVE || storage_may_be_stalled(c, id)))
+                r = await_refresh(j, id, err);
         while (r >= 0 && get_state(c, id) == STORAGE_UNRESPONSIVE && storage_may_be_stalled(c, id)) {
                 has_stalled = true;
                 r = refresh_after_pause(j, id, err);

@@ -79,7 +79,14 @@ int storage_submit(Core *c, const StorageConfig *s, const StorageCall *call, str
 
 /* Whether a call might fail now, but not in a moment, as during a path failover. */
 bool storage_may_be_stalled(Core *c, const char *id);
-/* Waits until such a storage answers, or has been unresponsive for Core.stall_wait_s. It returns 0 in both cases. */
+/* A process other than its worker has had to wait for it. */
+void storage_note_stall(Core *c, const char *id);
+/* Whether that has happened after that time of now_usec(), or it has ceased to be unresponsive. */
+bool storage_has_stalled_since(Core *c, const char *id, uint64_t usec);
+/*
+ * Asks the storage for its status, and waits until it answers or has been unresponsive for Core.stall_wait_s. It
+ * returns 0 in both cases, and at once if the storage has never been active.
+ */
 int job_storage_await(Job *j, const char *id, struct storaged_error *err);
 /* Refreshes the state, once for all callers, and calls `fn` when it is known or has timed out. */
 void storage_refresh(Core *c, const StorageConfig *s, void (*fn)(void *userdata), void *userdata);

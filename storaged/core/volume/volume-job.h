@@ -75,6 +75,7 @@ struct VolumeJob {
         json_object *args;
         char *volid;
         bool is_sync;
+        bool is_patient; /* it waits through a stall of its storage */
         bool is_disk;    /* guests write to it */
         bool is_overlay; /* it has only a lease: volname_parse_leased() */
         VolumeAccess access;
@@ -96,7 +97,9 @@ struct VolumeJob {
         char *body;                    /* the worker's answer, kept during the last step */
         struct storaged_error failure; /* likewise */
         bool is_check_final; /* false: the in-use check is asked for the first time, before the lock is taken */
-        void *checked;       /* what the in-use check has found; or NULL */
+        uint64_t check_usec; /* when it began; 0: it can't be repeated */
+        unsigned n_checks;
+        void *checked; /* what the in-use check has found; or NULL */
         void (*checked_free)(void *checked);
         reply_fn before_end; /* or NULL; gets `checked` and the result, and calls volume_job_end() again */
 };

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -27,6 +28,9 @@
 #include "core/config/guest-files.h"
 #include "wire/json.h"
 #include "wire/volname.h"
+
+#define CHECKS_MAX 3 /* one image may hang for good */
+#define PATIENT_TIMEOUT_USEC (70 * USEC_PER_SEC)
 
 /* --- the end of a job */
 
@@ -249,6 +253,8 @@ static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct stor
                 s = config_find(j->core->config, j->storage);
         if (!s)
                 return err->code;
+        if (j->is_patient) /* the call itself may be the first to meet the stall */
+                call.timeout_usec = MAX(call.timeout_usec, PATIENT_TIMEOUT_USEC);
         call.needs_activation = volume_op_needs_activation(j->op, s);
         if (!is_usable || job_is_long(j, s)) {
                 call.timeout_usec = is_usable ? 0 : call.timeout_usec;
@@ -322,6 +328,40 @@ static void job_admit(VolumeJob *j)
                 job_check_guests(j);
 }
 
+static int await_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        const VolumeJob *v = request;
+
+        (void) ret;
+        return job_storage_await(j, v->storage, err);
+}
+
+static void job_prepare_patiently(VolumeJob *j);
+
+/* The in-use check leaves out the images on a storage that does not answer, so after a stall it begins again. */
+static void job_change_or_repeat(VolumeJob *j)
+{
+        if (j->check_usec == 0 || !storage_has_stalled_since(j->core, j->storage, j->check_usec)) {
+                volume_job_step(j, volume_change_begin, job_work);
+                return;
+        }
+        j->lock = cluster_lock_release(j->lock);
+        free(TAKE(j->records));
+        if (j->checked)
+                j->checked_free(TAKE(j->checked));
+        j->before_end = NULL;
+        j->is_check_final = false;
+        job_prepare_patiently(j);
+}
+
+static void job_change(VolumeJob *j)
+{
+        if (j->check_usec > 0 && storage_may_be_stalled(j->core, j->storage))
+                volume_job_step(j, await_storage, job_change_or_repeat);
+        else
+                job_change_or_repeat(j);
+}
+
 void volume_job_proceed(VolumeJob *j)
 {
         if (!j->is_check_final)
@@ -329,7 +369,7 @@ void volume_job_proceed(VolumeJob *j)
         else if (volume_op_has(j->op, OP_LEASED))
                 volume_job_step(j, activation_run, NULL);
         else if (volume_op_has(j->op, OP_WRITES))
-                volume_job_step(j, volume_change_begin, job_work);
+                job_change(j);
         else if (j->op == &volume_ops[VOLUME_SET_ATTRIBUTES])
                 attributes_begin(j);
         else
@@ -339,27 +379,26 @@ void volume_job_proceed(VolumeJob *j)
 /* The in-use check has a first look before the lock is taken. */
 static void job_prepare(VolumeJob *j)
 {
+        j->check_usec = j->lock || ++j->n_checks == CHECKS_MAX ? 0 : now_usec();
         if (volume_op_has(j->op, OP_WRITES | OP_READS))
                 job_check_guests(j);
         else
                 job_admit(j);
 }
 
-static int await_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
+/* A mount dies unnoticed. Its status is cheap, and keeps this node from hanging with a lock that all nodes need. */
+static bool needs_live_mount(const VolumeJob *j)
 {
-        const VolumeJob *v = request;
+        const StorageConfig *s = config_find(j->core->config, j->storage);
 
-        (void) ret;
-        return job_storage_await(j, v->storage, err);
+        return s && s->is_shared && s->type && s->type->naming == STORAGED_NAMING_FILE &&
+               volume_op_has(j->op, OP_LOCKED) && volume_op_get_scope(j->op) == LOCK_STORAGE;
 }
 
 /* Starts and changes wait through a stall. They do so before the lock is taken, so that other nodes don't wait, too. */
 static void job_prepare_patiently(VolumeJob *j)
 {
-        bool is_change = volume_op_has(j->op, OP_DATA) && volume_op_has(j->op, OP_LOCKED | OP_WRITES);
-        bool is_patient = is_change || j->op == &volume_ops[VOLUME_LIST_CHAIN]; /* a start asks for the chain */
-
-        if (is_patient && !j->lock && storage_may_be_stalled(j->core, j->storage))
+        if (j->is_patient && !j->lock && (storage_may_be_stalled(j->core, j->storage) || needs_live_mount(j)))
                 volume_job_step(j, await_storage, job_prepare);
         else
                 job_prepare(j);
@@ -656,6 +695,15 @@ const char *volume_get_storage(Core *c, const VolumeCall *call)
                        : call->storage;
 }
 
+static bool is_patient(const VolumeCall *call)
+{
+        const VolumeOp *op = &volume_ops[call->op];
+
+        if (call->is_patient || call->op == VOLUME_LIST_CHAIN) /* a start asks for the chain */
+                return true;
+        return volume_op_has(op, OP_DATA) && volume_op_has(op, OP_LOCKED | OP_WRITES);
+}
+
 static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata, VolumeJob **ret)
 {
         VolumeJob *j = calloc(1, sizeof(*j));
@@ -666,6 +714,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         *j = (VolumeJob) {
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
+        j->is_patient = is_patient(call);
         j->access.has_hold = call->has_hold;
         j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
@@ -171,10 +172,23 @@ static int add_chain(json_object *places, json_object *disk, json_object *layers
         return r;
 }
 
+/* The disks of a request are on one storage. Hanging on it would cost the whole timeout, and this process. */
+static bool is_storage_silent(json_object *places, json_object *disks)
+{
+        const char *volid = json_get_string(json_get_row(disks, 0), "volume");
+        AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *path = NULL;
+
+        return volid && place_name(places, volid, &path) >= 0 && path[0] == '/' &&
+               lookup_path(path, &found) == -ETIMEDOUT;
+}
+
 int layers_find(json_object *places, json_object *disks, json_object **ret)
 {
         int r = (*ret = json_object_new_array()) ? 0 : -ENOMEM;
 
+        if (is_storage_silent(places, disks))
+                return -ETIMEDOUT;
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++) {
                 json_object *layers = json_object_new_array();
 

@@ -13,9 +13,11 @@
 #include "base/fs.h"
 #include "base/mounts.h"
 #include "base/str.h"
+#include "base/vec.h"
 
 #define TIMEOUT_USEC (2 * USEC_PER_SEC)
-#define SUSPECT_TIMEOUT_USEC (150 * USEC_PER_MSEC)
+#define SUSPECT_TIMEOUT_USEC (100 * USEC_PER_MSEC)
+#define MEMORY_USEC (10 * USEC_PER_SEC)
 #define MOUNT_TABLE_MAX (16u << 20)
 
 typedef struct Attempt {
@@ -23,10 +25,12 @@ typedef struct Attempt {
         int (*look)(const char *path, Lookup *ret);
         Lookup found;
         int result;
+        uint64_t begun_usec;
         atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
 } Attempt;
 
-static StrList silent; /* the directories that did not answer */
+static StrList silent;         /* the directories that did not answer */
+static VEC(Attempt *) hanging; /* also from earlier requests */
 
 static void attempt_release(Attempt *a)
 {
@@ -77,6 +81,9 @@ static void *attempt_run(void *data)
 
 static bool is_silent(const char *path)
 {
+        VEC_EACH (a, &hanging)
+                if (str_eq((*a)->path, path))
+                        return true;
         for (size_t i = 0; i < silent.n; i++) {
                 const char *rest = str_skip(path, silent.items[i]);
 
@@ -94,18 +101,24 @@ static bool is_same_mount(const char *table, const char *path, const char *other
                str_eq(a.type, b.type) && str_eq(a.source, b.source);
 }
 
-/* A mount that hangs costs one timeout, not one for each directory. In the root file system, a link was to blame. */
+/* A mount that hangs costs one timeout, not one for each path. In the root file system, a link was to blame. */
 static uint64_t get_timeout_usec(const char *path)
 {
         AUTO(freep) char *table = NULL;
 
-        if (silent.n == 0 || fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0 ||
+        if (hanging.n == 0 || fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0 ||
             is_same_mount(table, path, "/"))
                 return TIMEOUT_USEC;
-        for (size_t i = 0; i < silent.n; i++)
-                if (is_same_mount(table, path, silent.items[i]))
+        VEC_EACH (a, &hanging)
+                if (is_same_mount(table, path, (*a)->path))
                         return SUSPECT_TIMEOUT_USEC;
         return TIMEOUT_USEC;
+}
+
+static void leave_behind(Attempt *a)
+{
+        if (VEC_PUSH(&hanging, a) < 0)
+                attempt_release(a);
 }
 
 static int attempt(int (*look)(const char *path, Lookup *ret), const char *path, Lookup *ret)
@@ -120,6 +133,7 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
         if (is_silent(path))
                 return -ETIMEDOUT;
         a->look = look;
+        a->begun_usec = now_usec();
         memcpy(a->path, path, strlen(path));
         end_usec = get_timeout_usec(path);
         end_usec += clock_usec(CLOCK_REALTIME);
@@ -128,7 +142,7 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
                 (void) attempt_run(a);
         } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
                 (void) pthread_detach(thread);
-                attempt_release(TAKE(a));
+                leave_behind(TAKE(a));
                 (void) strlist_add(&silent, path,
                                    strrchr(path, '/') > path ? (size_t) (strrchr(path, '/') - path) : strlen(path));
                 return -ETIMEDOUT;
@@ -156,4 +170,13 @@ void lookup_deinit(Lookup *l)
 void lookup_forget(void)
 {
         strlist_deinit(&silent);
+        for (size_t i = hanging.n; i-- > 0;) {
+                Attempt *a = hanging.items[i];
+
+                /* The path may lead to a new mount by now, while the thread still hangs in the old one. */
+                if (a->has_one_owner || now_usec() > a->begun_usec + MEMORY_USEC) {
+                        VEC_REMOVE(&hanging, i);
+                        attempt_release(a);
+                }
+        }
 }

@@ -8,10 +8,10 @@ typedef struct Lookup {
         char *real; /* the path without links */
 } Lookup;
 
-/* The errors of stat() and realpath(), or -ETIMEDOUT after two seconds; then at once for the paths beside it. */
+/* The errors of stat() and realpath(), or -ETIMEDOUT after two seconds; then sooner for the paths near it. */
 int lookup_path(const char *path, Lookup *ret);
 /* The same, but `real` keeps the links, and has each name in the case in which its directory lists it. */
 int lookup_spelling(const char *path, Lookup *ret);
 void lookup_deinit(Lookup *l);
-/* A new request begins: the paths that did not answer are tried again. */
+/* A new request begins: the paths that did not answer are tried again, unless a recent lookup still hangs. */
 void lookup_forget(void);

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DEADLINE, DaemonTest, main, start_time, wait_until
+from harness import DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
 
 FAILED = tuple(range(400, 600))
 
@@ -97,6 +97,30 @@ class Workers(DaemonTest):
         self.d.settled("bad", "unresponsive")
         self.d.post(self.d.at("bad", "/activate"), volume=volume)
         self.assertEqual(self.d.status("bad")["state"], "active")
+
+    def test_stat_and_moves_wait_for_an_unresponsive_storage(self):
+        asked, leaving, arriving = (self.d.alloc(s, vmid=100 + i, size="1024") for i, s in enumerate(("bad", "bad", "good")))
+        os.kill(self.victim, signal.SIGSTOP)
+        self.d.settled("bad", "unresponsive")
+        with concurrent.futures.ThreadPoolExecutor(2) as clients:
+            moves = [clients.submit(self.d.pvesm, "move", *move) for move in ((leaving, "good"), (arriving, "bad"))]
+            self.assertEqual(self.d.get(self.d.at("bad", "/content/" + asked.replace("/", "%2F")))["size"], 1 << 20)
+            for move in moves:
+                move.result()
+
+    def test_a_free_that_meets_a_stall_waits_and_looks_for_overlays_again(self):
+        spare, unused, base = (self.d.alloc("bad", vmid=100, size="1024") for _ in range(3))
+        run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", self.d.path(base), self.d.path("bad:100/overlay.qcow2"))
+        self.d.pvesm("free", spare)
+        (helper,) = (pid for pid, name in children_of(self.d.pid) if "storaged-guest" in name)
+        os.kill(helper, signal.SIGSTOP)  # the in-use check takes until the stall has been noticed
+        tasks = [self.d.delete(self.d.at("bad", "/content/" + v.replace("/", "%2F"))) for v in (base, unused)]
+        os.kill(self.victim, signal.SIGSTOP)
+        self.d.settled("bad", "unresponsive")
+        os.kill(helper, signal.SIGCONT)
+        self.d.done(tasks[1])
+        with self.assertRaisesRegex(AssertionError, "overlay.qcow2"):
+            self.d.done(tasks[0])
 
     def timed(self):
         begun = time.monotonic()
