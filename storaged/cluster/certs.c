@@ -22,6 +22,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "cluster/file-cache.h"
 #include "cluster/x509.h"
 
 #define PEM_MAX (64u << 10)
@@ -272,7 +273,7 @@ bool certs_are_published(const Certs *c)
 {
         FsSeen now;
 
-        return fs_glance(c->published, &now) < 0 || memcmp(&now, &c->seen, sizeof(now)) == 0;
+        return file_cache_glance(c->published, &now) < 0 || memcmp(&now, &c->seen, sizeof(now)) == 0;
 }
 
 int certs_get_end(const Certs *c, int64_t *ret)

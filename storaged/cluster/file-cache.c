@@ -14,17 +14,19 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/guard.h"
 #include "base/macro.h"
 #include "base/strmap.h"
 #include "cluster/watch.h"
 
 #define VERSION_MAX (1u << 20)
+#define SEEN_SUFFIX "/."
 
-/* A file, or the names in a directory, each with a NUL at its end. */
+/* A file, its FsSeen, or the names in a directory, each with a NUL at its end. */
 typedef struct Entry {
         StrMapEntry by_key;
         LIST_ENTRY(Entry) others;
-        char *key;  /* its path in the cluster directory; that of a listing ends with a slash */
+        char *key;  /* its path in the cluster directory; then SEEN_SUFFIX, or a slash for a listing */
         char *data; /* NULL: it does not exist */
         size_t len;
 } Entry;
@@ -70,11 +72,13 @@ static void drop_changed(void *userdata, const char *path)
         (void) userdata;
         cache.is_subscribed |= !path;
         cache.n_changes++;
-        if (!path || str_printf(&key, "%s/", path) < 0) {
+        if (!path || str_printf(&key, "%s" SEEN_SUFFIX, path) < 0) {
                 drop_all();
                 return;
         }
         drop(strmap_get(&cache.by_key, path));
+        drop(strmap_get(&cache.by_key, key));
+        key[strlen(path) + 1] = '\0';
         drop(strmap_get(&cache.by_key, key));
         key[strrchr(path, '/') ? strrchr(path, '/') - path + 1 : 0] = '\0';
         drop(strmap_get(&cache.by_key, key));
@@ -104,7 +108,7 @@ static void subscribe(void)
 {
         static const char request[] = "{\"confirm\":true}";
 
-        if (cache.fd >= 0 || !cache.socket)
+        if (cache.fd >= 0 || !cache.socket || !guard_covers(cache.cluster))
                 return;
         cache.fd = watch_connect(cache.socket);
         if (cache.fd >= 0 && send(cache.fd, request, strlen(request), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
@@ -140,22 +144,34 @@ void file_cache_follow(void)
         (void) pthread_mutex_unlock(&cache.mutex);
 }
 
-/* A clusterfs that hangs reports nothing either, so each scan reads one file. */
-FileScan file_scan_begin(void)
+FileScan file_scan_begin_unchecked(void)
 {
-        AUTO(freep) char *probe = NULL, *text = NULL;
-
         if (this_scan != SCAN_NONE)
                 return (FileScan) { false };
         (void) pthread_mutex_lock(&cache.mutex);
         take_reports();
         subscribe();
-        if (cache.fd >= 0 && str_printf(&probe, "%s/.version", cache.cluster) < 0)
+        this_scan = cache.fd >= 0 ? SCAN_CACHED : SCAN_DIRECT;
+        (void) pthread_mutex_unlock(&cache.mutex);
+        return (FileScan) { true };
+}
+
+/* A clusterfs that hangs reports nothing either, so the scan reads one file. */
+FileScan file_scan_begin(void)
+{
+        AUTO(freep) char *probe = NULL, *text = NULL;
+        FileScan scan = file_scan_begin_unchecked();
+
+        if (!scan.is_outermost || this_scan != SCAN_CACHED)
+                return scan;
+        (void) pthread_mutex_lock(&cache.mutex);
+        if (cache.cluster && str_printf(&probe, "%s/.version", cache.cluster) < 0)
                 probe = NULL;
         (void) pthread_mutex_unlock(&cache.mutex);
-        this_scan = probe && fs_read_file(probe, VERSION_MAX, &text, NULL) >= 0 ? SCAN_CACHED : SCAN_DIRECT;
+        if (!probe || fs_read_file(probe, VERSION_MAX, &text, NULL) < 0)
+                this_scan = SCAN_DIRECT;
         file_cache_follow();
-        return (FileScan) { true };
+        return scan;
 }
 
 FileScan file_scan_begin_uncached(void)
@@ -252,7 +268,7 @@ int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len)
         return 0;
 }
 
-int file_cache_list(const char *path, StrList *ret)
+static int list(int (*list_dir)(const char *path, StrList *ret), const char *path, StrList *ret)
 {
         AUTO(strbuf_deinit) StrBuf joined = STRBUF_INIT;
         AUTO(lookup_deinit) Lookup l = { 0 };
@@ -264,9 +280,38 @@ int file_cache_list(const char *path, StrList *ret)
                 r = strlist_adds(ret, names + at);
         if (r <= 0)
                 return r;
-        r = fs_list_dir(path, ret);
+        r = list_dir(path, ret);
         for (size_t i = first; l.key && i < ret->n; i++)
                 strbuf_add(&joined, ret->items[i], strlen(ret->items[i]) + 1);
         remember(&l, strbuf_error(&joined) ?: r, joined.data, joined.len);
+        return r;
+}
+
+int file_cache_list(const char *path, StrList *ret)
+{
+        return list(fs_list_dir, path, ret);
+}
+
+int file_cache_glance_dir(const char *path, StrList *ret)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
+        return list(fs_glance_dir, path, ret);
+}
+
+int file_cache_glance(const char *path, FsSeen *ret)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+        AUTO(lookup_deinit) Lookup l = { 0 };
+        AUTO(freep) char *seen = NULL;
+        size_t len = 0;
+        int r = recall(path, SEEN_SUFFIX, &l, &seen, &len);
+
+        if (r == 0)
+                (void) memcpy(ret, seen, sizeof(*ret));
+        if (r <= 0)
+                return r;
+        r = fs_glance(path, ret);
+        remember(&l, r, (const char *) ret, sizeof(*ret));
         return r;
 }

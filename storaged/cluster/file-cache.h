@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/str.h"
+#include "base/fs.h"
 
 /* `socket`: where clusterfs listens, if it runs. Both are copied. */
 int file_cache_open(const char *cluster, const char *socket);
@@ -25,6 +25,8 @@ typedef struct FileScan {
 } FileScan;
 
 FileScan file_scan_begin(void);
+/* It does not notice that clusterfs hangs: for a caller that has just read a file there, or that decides nothing. */
+FileScan file_scan_begin_unchecked(void);
 /* The scans within this one read the files. */
 FileScan file_scan_begin_uncached(void);
 void file_scan_end(FileScan *scan);
@@ -32,3 +34,7 @@ void file_scan_end(FileScan *scan);
 /* As fs_read_file() and fs_list_dir(). */
 int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len);
 int file_cache_list(const char *path, StrList *ret);
+
+/* As fs_glance() of a file, and fs_glance_dir(). Each is an unchecked scan of its own. */
+int file_cache_glance(const char *path, FsSeen *ret);
+int file_cache_glance_dir(const char *path, StrList *ret);

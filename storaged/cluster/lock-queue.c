@@ -30,6 +30,7 @@
 #define RETRY_FIRST_USEC (50 * USEC_PER_MSEC)
 #define RETRY_MAX_USEC (500 * USEC_PER_MSEC)
 #define RENEWALS_PER_LIFE 4u
+#define NEW_USEC (250 * USEC_PER_MSEC)
 #define HAND_OVERS_MAX 16
 #define PAUSE_USEC (20 * USEC_PER_MSEC) /* then other nodes get their turn */
 
@@ -383,6 +384,13 @@ static void queue_unlock_file(LockQueue *q)
         q->file_fd = -EBADF;
 }
 
+/* A cluster file system has confirmed it a moment ago. Each change under it checks it again. */
+static bool is_new(const LockQueue *q)
+{
+        return q->has_dir && q->dir.is_shared && !q->is_lost && q->n_handed_over == 0 &&
+               clock_usec(CLOCK_BOOTTIME) < q->alive_usec + NEW_USEC;
+}
+
 static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
 {
         LockQueue *q = userdata;
@@ -397,7 +405,7 @@ static int on_step(sd_event_source *source, uint64_t usec, void *userdata)
                 queue_fail_all(q, -EROFS);
                 return 0;
         }
-        r = q->is_local ? 1 : queue_look(q);
+        r = q->is_local || is_new(q) ? 1 : queue_look(q);
         if (r < 0) {
                 queue_try_after(q, RETRY_FIRST_USEC);
                 return 0;
@@ -523,15 +531,14 @@ LockQueue *lock_queue_find(const ClusterLocks *l, const char *name, bool is_loca
 
 void lock_queue_release(LockQueue *q)
 {
-        bool keeps = q->is_local || (q->n_handed_over < HAND_OVERS_MAX && queue_look(q) > 0);
-
         q->holder = NULL;
         queue_unlock_file(q);
         if (TAILQ_EMPTY(&q->waiting)) {
                 lock_queue_tidy(q);
         } else if (q->file) { /* a process that waits in flock() needs a moment to wake up */
                 queue_try_after(q, ++q->n_handed_over % HAND_OVERS_MAX == 0 ? PAUSE_USEC : 0);
-        } else if (keeps || q->work != LOCK_WORK_NONE) {
+        } else if (q->is_local || q->work != LOCK_WORK_NONE ||
+                   (q->n_handed_over < HAND_OVERS_MAX && queue_look(q) > 0)) {
                 q->n_handed_over++;
                 queue_try_after(q, 0);
         } else {

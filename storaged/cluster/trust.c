@@ -21,6 +21,7 @@
 #include "base/fs.h"
 #include "base/vec.h"
 #include "cluster/certs.h"
+#include "cluster/file-cache.h"
 #include "cluster/x509.h"
 
 #define PEM_MAX (64u << 10)
@@ -160,7 +161,7 @@ static bool has_key_of(Trust *t, gnutls_x509_crt_t cert, const char *node)
         if (!k || x509_get_id(cert, shown) < 0 || str_printf(&path, "%s/nodes/%s.crt", t->dir, node) < 0)
                 return false;
         /* A key that is not the known one may be new: that is worth waiting for. */
-        r = memcmp(k->id, shown, sizeof(shown)) != 0 ? fs_look(path, &now) : fs_glance(path, &now);
+        r = memcmp(k->id, shown, sizeof(shown)) != 0 ? fs_look(path, &now) : file_cache_glance(path, &now);
         if (r == 0 && now.inode != 0 && memcmp(&now, &k->seen, sizeof(now)) != 0 && read_id(path, next) == 0) {
                 k->seen = now;
                 (void) memcpy(k->id, next, sizeof(next));

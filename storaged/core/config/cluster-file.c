@@ -13,6 +13,7 @@
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/aside.h"
 
@@ -172,7 +173,7 @@ static void check_file(ClusterFile *f)
         /* Without quorum a cluster file system does not change. */
         if (f->value && guard_covers(f->path) && !membership_is_quorate(f->core->members))
                 return;
-        if (fs_glance(f->path, &now) < 0 || (f->value && memcmp(&now, &f->seen, sizeof(now)) == 0))
+        if (file_cache_glance(f->path, &now) < 0 || (f->value && memcmp(&now, &f->seen, sizeof(now)) == 0))
                 return;
         x = content_new(f);
         if (!x)

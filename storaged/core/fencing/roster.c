@@ -12,6 +12,7 @@
 #include "base/boot-id.h"
 #include "base/clock.h"
 #include "base/parse.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/fencing/rules.h"
 #include "core/ha/store/store.h"
@@ -82,7 +83,7 @@ static int load_options(const Paths *p, FencingOptions *o)
 
         *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
         if (r >= 0)
-                r = fs_read_file(path, OPTIONS_MAX, &text, &len);
+                r = file_cache_read(path, OPTIONS_MAX, &text, &len);
         if (r >= 0 || r == -ENOENT)
                 r = datacenter_parse(text ?: "", len, &options_format, &lines, &ignored);
         if (r < 0)
@@ -133,12 +134,12 @@ static int load_records(const Paths *p, Roster *r)
         return 0;
 }
 
-static int load(Core *c, void *data, struct storaged_error *err)
+/* Every node does this every few seconds, with a record for each node. */
+static int load_nodes(Core *c, Roster *r, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(freep) char *nodes = NULL;
-        Roster *r = data;
-        int e = removed_load(&c->paths, &r->removed, err)
-                        ?: record_load(&c->paths, RECORD_HOST_IDS, NULL, &r->host_ids, err);
+        int e = record_load(&c->paths, RECORD_HOST_IDS, NULL, &r->host_ids, err);
 
         if (e < 0)
                 return e;
@@ -151,7 +152,15 @@ static int load(Core *c, void *data, struct storaged_error *err)
         if (e < 0)
                 return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
                                  fs_strerror(e));
-        return fenced_load(&c->paths, &r->fenced, err);
+        return 0;
+}
+
+static int load(Core *c, void *data, struct storaged_error *err)
+{
+        Roster *r = data;
+        int e = removed_load(&c->paths, &r->removed, err) ?: load_nodes(c, r, err);
+
+        return e ?: fenced_load(&c->paths, &r->fenced, err);
 }
 
 static void complete_options(const Core *c, bool has_ha, FencingOptions *o)

@@ -95,7 +95,7 @@ static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error
                 return error_oom(err);
         r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
         if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
-                return r < 0 ? r : ROUND_CLEARED;
+                return r < 0 ? r : ROUND_DONE; /* the new lease has made any ticket void */
         v->lock = cluster_lock_release(v->lock);
         do
                 r = wait_round(j, err);
@@ -182,9 +182,12 @@ static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *
 {
         InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO(freep) VolumeRecords *records = NULL;
-        int r = job_read_records(j, c->volid, &records, err);
+        AUTO(freep) VolumeRecords *marked = NULL, *records = NULL;
+        int r = job_read_mark(j, c->volid, &marked, err);
 
+        if (r < 0 || !marked->is_moving)
+                return r;
+        r = job_read_records(j, c->volid, &records, err);
         if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE)
                 return r < 0 ? r : 0;
         r = job_inventory_here(j, &q, &guests, err);

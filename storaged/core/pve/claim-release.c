@@ -16,6 +16,16 @@
 #define MIGRATION_WAIT_USEC (10 * USEC_PER_SEC)
 #define PAUSE_USEC (100 * USEC_PER_MSEC)
 
+/* A step that takes this node out of the lease has deactivated the volume. The other node needs the lock next. */
+static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *now = NULL;
+
+        return volume_is_held_by(before, c->core->node) && job_read_lease(j, c->volid, &now, &ignored) >= 0 &&
+               !volume_is_held_by(now, c->core->node);
+}
+
 static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, struct storaged_error *err)
 {
         AUTO(claim_view_deinit) ClaimView v = { 0 };
@@ -38,7 +48,7 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
         if (r >= 0)
                 r = t->state == TICKET_PREPARED ? claim_decide_ticket(j, c, &v, err)
                                                 : claim_run_step(j, c, &v, "recover", err);
-        return r < 0 ? r : claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
+        return r < 0 || has_left(j, c, v.records) ? r : claim_run(j, c, NULL, VOLUME_DEACTIVATE, c->call.args, err);
 }
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err)

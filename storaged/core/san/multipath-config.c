@@ -15,6 +15,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/vec.h"
+#include "cluster/file-cache.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
@@ -55,7 +56,7 @@ static int look(const MultipathConfig *m, Seen *ret)
         int r = 0;
 
         for (int i = 0; r >= 0 && i < 2; i++)
-                r = fs_glance(m->paths[i], &seen.files[i]);
+                r = file_cache_glance(m->paths[i], &seen.files[i]);
         if (r < 0)
                 return r;
         *ret = seen;

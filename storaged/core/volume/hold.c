@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/storage/twins.h"
 #include "wire/json-build.h"
@@ -59,8 +60,10 @@ static bool search_matches(const Search *s, const char *volid)
                str_eq(volname_canonical(volname), s->volname);
 }
 
+/* It follows the reading of the volume's lease. */
 static int load_records(Core *c, void *data, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Search *s = data;
         int r = record_list_names(&c->paths, RECORD_HOLD, &names, err);

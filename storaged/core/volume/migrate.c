@@ -310,7 +310,7 @@ static void read_tickets(Job *j, Recovery *r, Tickets *ret)
         VEC_EACH (volid, &all) {
                 VolumeRecords *records = NULL;
 
-                if (job_read_lease(j, *volid, &records, &ignored) < 0)
+                if (job_recall_lease(j, *volid, &records, &ignored) < 0)
                         watch_volume(r->core, *volid);
                 else if (VEC_PUSH(ret, records) < 0)
                         free(records);

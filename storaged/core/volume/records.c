@@ -7,6 +7,7 @@
 
 #include <assert.h>
 
+#include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
 #include "core/storage/twins.h"
 #include "core/volume/alias.h"
@@ -200,9 +201,17 @@ static int load_leases(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
+/* If this can't be read, the storages still refuse a fenced node. */
+static bool is_fenced(const Core *c)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+        AUTO_JSON *fenced = NULL;
+
+        return fenced_load(&c->paths, &fenced, NULL) >= 0 && fenced_has(fenced, c->node);
+}
+
 static int load_all(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO_JSON *fenced = NULL;
         VolumeRecords *v = data;
         int r = load_marks(c, v, err) ?: load_leases(c, v, err);
 
@@ -212,8 +221,7 @@ static int load_all(Core *c, void *data, struct storaged_error *err)
                 if (r == 0)
                         r = shared_disk_get(&c->paths, id->volid, err);
         v->is_shared_disk = r > 0;
-        /* If this can't be read, the storages still refuse a fenced node. */
-        v->is_fenced = r >= 0 && fenced_load(&c->paths, &fenced, NULL) >= 0 && fenced_has(fenced, c->node);
+        v->is_fenced = r >= 0 && is_fenced(c);
         return r < 0 ? r : 0;
 }
 
@@ -245,6 +253,18 @@ int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct stor
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
         return job_read(j, volid, load_leases, ret, err);
+}
+
+static int recall_leases(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
+        return load_leases(c, data, err);
+}
+
+int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        return job_read(j, volid, recall_leases, ret, err);
 }
 
 bool volume_record_is_valid(enum record_kind kind, json_object *record)

@@ -39,6 +39,8 @@ int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct stor
 /* The same, but only the lease and its ticket are read; or only the mark. */
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+/* As job_read_lease(), but from memory on clusterfs: for a watcher, which reads them again before it acts. */
+int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 
 enum records_part {
         RECORDS_LEASE,

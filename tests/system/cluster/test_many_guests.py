@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Work on one guest does not depend on how many others there are, and what is kept in memory follows every change."""
+import hashlib
+import json
 import os
 import pathlib
 import sys
@@ -34,6 +36,13 @@ class ManyGuests(Populated):
         self.populate(153)
         self.assertLess(self.count_round_trip(), few + 150)
 
+        def count_restart():
+            with self.counting(self.n1) as counts:
+                self.n1.qm_stop(1000)
+                self.n1.qm_start(1000)
+            return counts[self.n1]["operations"]
+        self.assertLessEqual(min(count_restart() for _ in range(3)), 64, "14 for each disk and step, and a few if a lock was slow")
+
     def test_a_changed_configuration_is_seen_at_once(self):
         n1, n2 = self.n1, self.n2
         self.populate(3)
@@ -45,6 +54,20 @@ class ManyGuests(Populated):
             self.assertEqual([g["vmid"] for g in n1.d.get("/storage/sh/guests") if volume in g["volumes"]], users)
         n2.take_config(1000, n1)
         self.assertEqual([g["node"] for g in n2.d.get("/storage/sh/guests") if volume in g["volumes"]], ["n2"])
+
+    def test_a_start_sees_a_new_hold_at_once(self):
+        self.populate(1)
+        self.n1.qm_stop(1000)
+        volume = disks(1000)[0]
+        hold = pathlib.Path(self.n2.pve, "priv/storaged/holds", hashlib.sha1(volume[3:].encode()).hexdigest() + "-n3.json")
+        hold.parent.mkdir(exist_ok=True)
+        for _ in range(3):
+            hold.write_text(json.dumps({"volume": volume, "node": "n3", "kind": "rewrite", "operation": "import"}), "ascii")
+            with self.assertRaisesRegex(AssertionError, "n3"):
+                self.n1.qm_start(1000)
+            hold.unlink()
+            self.n1.qm_start(1000)
+            self.n1.qm_stop(1000)
 
     def test_the_volumes_of_a_dead_node_are_counted_down(self):
         n1, n2, n3 = self.nodes
