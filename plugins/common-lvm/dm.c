@@ -8,9 +8,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <libdevmapper.h>
@@ -21,6 +24,9 @@
 
 #define UUID_PREFIX "LVM-"
 #define UUID_BYTES 32u
+#define TRACE_OWNER "storaged"
+#define TRACE_AREAS 256
+#define TRACE_REACH 4 /* times the device's size */
 
 DEFINE_CLEANUP(struct dm_task *, dm_task_destroy)
 DEFINE_CLEANUP(struct dm_pool *, dm_pool_destroy)
@@ -252,6 +258,75 @@ int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, struct
                         return 0;
                 names = (const struct dm_names *) ((const char *) names + names->next);
         }
+}
+
+/* --- where it is written to: a region of dm-stats, which survives new tables and ends with the device */
+
+__attribute__((format(printf, 4, 5))) static int send_message(const char *vg, const char *lv, char **ret,
+                                                              const char *fmt, ...)
+{
+        AUTO(dm_task_destroyp) struct dm_task *t = NULL;
+        char message[128];
+        va_list ap;
+        int r = task_new(DM_DEVICE_TARGET_MSG, vg, lv, &t);
+
+        va_start(ap, fmt);
+        (void) vsnprintf(message, sizeof(message), fmt, ap);
+        va_end(ap);
+        if (r < 0)
+                return r;
+        if (!dm_task_set_message(t, message) || !dm_task_run(t))
+                return -EIO;
+        return ret && !(*ret = strdup(dm_task_get_message_response(t) ?: "")) ? -ENOMEM : 0;
+}
+
+/* Returns the number of our region. */
+static int find_trace(const char *vg, const char *lv)
+{
+        AUTO(freep) char *list = NULL;
+        int r = send_message(vg, lv, &list, "@stats_list " TRACE_OWNER);
+
+        if (r < 0)
+                return r;
+        return list && list[0] ? (int) strtol(list, NULL, 10) : -ENODATA;
+}
+
+int dm_trace_writes(const char *vg, const char *lv, uint64_t bytes)
+{
+        int r = find_trace(vg, lv);
+
+        if (r >= 0)
+                r = send_message(vg, lv, NULL, "@stats_delete %d", r);
+        if (r < 0 && r != -ENODATA)
+                return r;
+        return send_message(vg, lv, NULL, "@stats_create 0+%" PRIu64 " /%d " TRACE_OWNER, bytes / 512 * TRACE_REACH,
+                            TRACE_AREAS);
+}
+
+/* Each area has a line: START+SECTORS, and then the counters of /proc/diskstats, of which the fifth has the writes. */
+int dm_get_write_end(const char *vg, const char *lv, uint64_t bytes, uint64_t *ret)
+{
+        AUTO(freep) char *areas = NULL;
+        uint64_t reach = 0, end = 0;
+        int r = find_trace(vg, lv);
+
+        if (r >= 0)
+                r = send_message(vg, lv, &areas, "@stats_print %d", r);
+        if (r < 0)
+                return r;
+        for (char *rest = areas, *at; (at = strsep(&rest, "\n")) && at[0];) {
+                uint64_t fields[7];
+
+                for (size_t i = 0; i < 7; i++)
+                        fields[i] = strtoull(at, &at, 10);
+                reach = (fields[0] + fields[1]) * 512;
+                if (fields[6] > 0)
+                        end = reach;
+        }
+        if (reach < bytes)
+                return -ENODATA;
+        *ret = MIN(end, bytes);
+        return 0;
 }
 
 /* --- who has it open */

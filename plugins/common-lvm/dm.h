@@ -35,6 +35,11 @@ int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, STORAG
 /* Makes all I/O to the device fail, even if it is open, so that this node can't write to the storage any more. */
 int dm_make_error(const char *vg, const char *lv, STORAGED_ERR);
 
+/* Has the kernel note where the device is written to from now on, also after it has grown to a few times `bytes`. */
+int dm_trace_writes(const char *vg, const char *lv, uint64_t bytes);
+/* An offset that no such write has passed; at most 2% of the device too high. -ENODATA: not all `bytes` are traced. */
+int dm_get_write_end(const char *vg, const char *lv, uint64_t bytes, uint64_t *ret);
+
 /* Processes and devices that have /dev/dm-<minor> open: "process 12 (qemu-system-x86)", "device dm-7". */
 typedef int (*DmOpenerFn)(void *userdata, const char *what);
 int dm_each_opener(unsigned minor, DmOpenerFn fn, void *userdata);

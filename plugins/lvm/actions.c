@@ -418,7 +418,7 @@ static int list_thin(Act *a)
 
 static int measure_thin(Act *a)
 {
-        return grow_measure(a->l, arg(a, "volume"), &a->answer, a->err);
+        return grow_measure(a->l, a->args, &a->answer, a->err);
 }
 
 static int lend_thin(Act *a)
@@ -617,7 +617,7 @@ const struct storaged_action lvm_actions[] = {
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
-        { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, p_volume },
+        { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, grow_measure_params },
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
         { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },

@@ -40,6 +40,16 @@ const struct storaged_property grow_params[] = {
         { 0 },
 };
 
+const struct storaged_property grow_measure_params[] = {
+        { .name = "volume",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The volume's name." },
+        { .name = "trace", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Ask the kernel where it is written to." },
+        { .name = "anew", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Forget the earlier writes." },
+        { 0 },
+};
+
 typedef struct Listing {
         Lvm *l;
         json_object *disks;
@@ -115,14 +125,34 @@ static uint64_t measure_limit(const Lvm *l, const char *name)
         return image.n_snapshots > 0 || image.has_bitmaps ? 2 * MAX(full, device.bytes) : full;
 }
 
-int grow_measure(Lvm *l, const char *volume, json_object **ret, struct storaged_error *err)
+/* False: the kernel has no record yet. It begins one, unless that would wait for a suspended device. */
+static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t *ret)
+{
+        DmDevice d;
+        int r = dm_lookup(l->vg, name, &d, NULL);
+
+        if (r < 0 || d.is_suspended)
+                return false;
+        r = is_anew ? -ENODATA : dm_get_write_end(l->vg, name, d.bytes, ret);
+        if (r == -ENODATA)
+                (void) dm_trace_writes(l->vg, name, d.bytes); /* else the daemon keeps to its estimate */
+        return r == 0;
+}
+
+int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
-        uint64_t end = 0;
-        int r = l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: thin_end(l, vol.name, &end, err);
+        uint64_t end = 0, written = 0;
+        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
+        bool is_traced = false;
 
-        r = r ?: answer_with("end", end, ret, err);
-        if (r == 0 && json_add_uint(*ret, "limit", measure_limit(l, vol.name)) < 0)
+        /* The image first: while the storage hangs, a new trace would hold the device suspended. */
+        r = r ?: thin_end(l, vol.name, &end, err);
+        if (r == 0 && storaged_config_get_bool(args, "trace"))
+                is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), &written);
+        r = r ?: answer_with("end", MAX(end, written), ret, err);
+        if (r == 0 && (json_add_uint(*ret, "limit", measure_limit(l, vol.name)) < 0 ||
+                       json_add_bool01(*ret, "traced", is_traced) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         return r;
 }

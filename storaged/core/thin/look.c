@@ -67,6 +67,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
         d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
         d->measured_limit = 0;
         d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
+        d->is_traced = false;
         d->alert[0] = '\0';
         if (g)
                 thin_look_at(g, now_usec());

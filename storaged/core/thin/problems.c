@@ -47,10 +47,9 @@ static void check_disk(Problems *list, const ThinDisk *d)
         } else if (d->guest->failure && d->fill.size < d->fill.limit) {
                 p.code = "THIN_DISK_UNWATCHED";
                 p.remedy = "give storaged access to the guest's monitor, or move the disk to a raw volume";
-                problem_add(
-                        list, &p,
-                        "thin disk %s:%s grows by an estimate, and its guest can't be resumed if that falls short: %s",
-                        p.storage, d->volname, d->guest->failure);
+                problem_add(list, &p,
+                            "thin disk %s:%s grows, but its guest can't be resumed if that comes too late: %s",
+                            p.storage, d->volname, d->guest->failure);
         }
 }
 

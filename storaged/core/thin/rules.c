@@ -11,7 +11,7 @@
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
-/* An image shows new clusters only after a flush, so without QEMU's answer every write may have been to new ones. */
+/* Without QEMU's answer, each write since the last measurement may have been to new clusters. */
 static uint64_t get_used(const ThinFill *f)
 {
         return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);

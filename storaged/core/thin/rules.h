@@ -22,7 +22,7 @@ typedef struct ThinFill {
         uint64_t end;               /* the image reaches, or wants to reach, at least this far */
         uint64_t above;             /* in a backup's overlays, which will be merged into it */
         uint64_t rate;              /* a second; the recent peak */
-        uint64_t written, n_writes; /* since QEMU was last asked */
+        uint64_t written, n_writes; /* since QEMU, or the kernel for it, was last asked */
         bool is_exact;              /* QEMU has written at `end`, so no earlier guest has got further */
         bool is_blind;              /* QEMU does not answer, or does not report this device */
 } ThinFill;

@@ -145,16 +145,25 @@ static void measure(Job *j, const ThinDisk *was)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const ThinCall call = call_for(was);
+        const JobAction action = { .action = "thin-measure",
+                                   .args = { { "volume", was->volname },
+                                             { "trace", was->fill.is_blind ? "1" : NULL },
+                                             { "anew", was->is_traced ? NULL : "1" } } };
         AUTO_JSON *answer = NULL;
         ThinDisk *d;
         uint64_t end;
 
         find_again(j, was)->has_changed = false;
-        if (job_thin_ask(j, &call, "thin-measure", &answer, &err) < 0)
+        if (job_thin_act(j, &call, &action, NULL, &answer, &err) < 0)
                 log_debug("%s", err.text);
         d = find_again(j, was);
-        if (!d)
+        if (!d || d->guest != was->guest)
                 return;
+        d->is_traced |= was->fill.is_blind;
+        if (json_get_bool(answer, "traced", false)) {
+                d->fill.written -= MIN(d->fill.written, was->fill.written);
+                d->fill.n_writes -= MIN(d->fill.n_writes, was->fill.n_writes);
+        }
         end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
         d->fill.end = MAX(d->fill.end, end);
         d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
@@ -219,6 +228,21 @@ static void grow(Job *j, const ThinDisk *was)
         }
 }
 
+/* An estimate alone takes no space, unless the kernel can't check it. Returns the disk if it still has to grow. */
+static const ThinDisk *confirm_need(Job *j, const ThinDisk *wanting)
+{
+        const ThinDisk was = *wanting;
+        ThinDisk *d;
+
+        if (!was.fill.is_blind || !was.is_traced || was.fill.written == 0 || was.is_behind)
+                return wanting;
+        measure(j, &was);
+        d = find_again(j, &was);
+        if (d && thin_get_wanted(&d->fill, &d->storage->pace) == 0)
+                d->wanted_usec = 0;
+        return d && d->wanted_usec > 0 ? d : NULL;
+}
+
 /* --- the order */
 
 static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
@@ -247,10 +271,13 @@ static const ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s)
 
 static const ThinDisk *next_to_measure(const ThinWatch *w, const ThinStorage *s)
 {
+        const ThinDisk *best = NULL;
+
         VEC_EACH (d, &w->disks)
-                if (d->storage == s && d->guest && !d->is_measured && !d->is_behind)
-                        return d;
-        return NULL;
+                if (d->storage == s && d->guest && !d->is_measured && !d->is_behind &&
+                    (!best || d->measured_usec < best->measured_usec))
+                        best = d;
+        return best;
 }
 
 /* One of each kind of work, so that none keeps the others waiting. */
@@ -262,6 +289,8 @@ static int serve_once(Job *j, void *data, struct storaged_error *err)
         ThinDisk was;
 
         (void) err;
+        if (d)
+                d = confirm_need(j, d);
         if (d) {
                 was = *d;
                 grow(j, &was);

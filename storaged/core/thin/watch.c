@@ -139,6 +139,17 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
 
 /* --- what is due */
 
+/* An image shows its new clusters only after a flush. So if QEMU does not say how far it has written, the kernel does.
+ */
+static bool needs_trace(const ThinDisk *d, uint64_t now)
+{
+        uint64_t spacing = thin_needs_look(&d->fill, &d->storage->pace) ? THIN_POLL_USEC : SLOW_SPACING_USEC;
+
+        if (!d->fill.is_blind || d->fill.size >= d->fill.limit)
+                return false;
+        return !d->is_traced || (d->has_changed && now - d->measured_usec >= spacing);
+}
+
 static void plan_disk(ThinDisk *d, uint64_t now)
 {
         ThinGuest *g = d->guest;
@@ -151,6 +162,8 @@ static void plan_disk(ThinDisk *d, uint64_t now)
                                                                                                   : THIN_POLL_USEC)));
         /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
         if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
+                d->is_measured = false;
+        if (needs_trace(d, now))
                 d->is_measured = false;
         thin_update_limit(d);
         if (d->is_behind || (d->is_written && thin_get_wanted(&d->fill, &d->storage->pace) > 0)) {

@@ -59,6 +59,7 @@ typedef struct ThinDisk {
         uint64_t measured_usec; /* when its image was last read */
         bool has_changed;       /* it was written to since */
         bool is_counted, is_measured, is_listed;
+        bool is_traced;                     /* the kernel was told to note where this guest writes */
         bool is_written;                    /* by its guest, or it may be at any time */
         bool is_drive;                      /* its guest has reported it as one, unlike the target of a mirror */
         bool is_cached;                     /* its guest writes through the page cache */
