@@ -441,6 +441,9 @@ sub alloc_image {
     my $volid = data_of(change(change => POST => route($storeid, 'content'), %params));
 
     $allocator{$volid} = $$ if $scfg->{thin} && $volid =~ /\.qcow2\z/;
+
+    # As with the built-in type. Without a device, a script's copy to its path would go into a file in /dev.
+    succeeds(sub { must_change(POST => 'activate', $storeid, volname_of($volid)) }) if $scfg->{vgname};
     return volname_of($volid);
 }
 
@@ -615,17 +618,26 @@ sub volume_snapshot_info {
     my ($builtin, $scfg, $storeid, $volname) = my @volume = @_;
     my $merged = snapshot_to_merge();
 
-    return chain_info(@volume) if !defined $merged || !thin_snapshots($scfg, $storeid, $volname)->{$merged};
-    must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $merged);
-    my $info = chain_info(@volume);
+    must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $merged)
+        if defined $merged && thin_snapshots($scfg, $storeid, $volname)->{$merged};
+    return chain_info(@volume);
+}
 
-    # On another branch there is nothing left to merge. So QEMU gets an empty stream, and then the image is dropped.
-    $info->{$merged} //= {
-        child  => 'current',
-        parent => $info->{current}{parent}
-            // die "to delete snapshot '$merged' of '$storeid:$volname', stop the guest or take another snapshot\n",
-    };
-    return $info;
+# By volume and snapshot: those that are being deleted from another branch than the running guest's.
+my %on_other_branch;
+
+# QEMU does not have such a snapshot open, so the storage deletes it alone.
+sub volume_qemu_snapshot_method {
+    my ($builtin, $storeid, $scfg, $volname) = @_;
+    my $deletion = arguments_of('do_snapshots_type') && arguments_of('qemu_volume_snapshot_delete');
+    my $snapname = $deletion && is_chain($builtin, $scfg, $volname) ? $deletion->[-1] : undef;
+
+    return $builtin->volume_qemu_snapshot_method($storeid, $scfg, $volname)
+        if !defined $snapname
+        || !thin_snapshots($scfg, $storeid, $volname)->{$snapname}
+        || chain_info($builtin, $scfg, $storeid, $volname)->{$snapname};
+    $on_other_branch{"$storeid:$volname\@$snapname"} = 1;
+    return 'storage';
 }
 
 sub chain_info {
@@ -663,6 +675,14 @@ sub volume_snapshot {
 sub volume_snapshot_delete {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $running) = @_;
 
+    if (delete $on_other_branch{"$storeid:$volname\@$snapname"}) {
+        must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $snapname);
+        my $reply = try_change(POST => 'chain', $storeid, $volname, step => 'drop', snapname => $snapname);
+
+        # That step needs a running guest, but it may have stopped meanwhile.
+        data_of($reply) if $reply->{error} && try_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname)->{error};
+        return undef;
+    }
     return drop_merged($builtin, $scfg, $storeid, $volname, $snapname)
         if $running && is_chain($builtin, $scfg, $volname);
     return 1 if $running && $scfg->{path}; # QEMU has deleted it
@@ -775,7 +795,7 @@ sub volume_has_feature {
     my ($class, @args) = @_;
     my ($scfg, $feature, $storeid, $volname, $snapname) = @args;
     my $is_wanted = $feature eq 'clone' ? $volname =~ m{\Abase-[^/]+\z}
-        : $feature eq 'template' && $scfg->{thin} && $volname =~ /\Avm-.*\.qcow2\z/;
+        : $feature =~ /\A(?:template|sparseinit)\z/ && $scfg->{thin} && $volname =~ /\Avm-.*\.qcow2\z/;
 
     return 1 if $is_wanted && !$snapname && PVE::Storage::Custom::Storaged::Type::is_managed($storeid);
     return $class->SUPER::volume_has_feature(@args);
@@ -836,7 +856,7 @@ use Symbol qw(qualify_to_ref);
 # Where the storage's id is among a method's arguments.
 my %STOREID_AT = (
     (map { $_ => 0 } qw(check_connection activate_storage status list_images activate_volume deactivate_volume)),
-    (map { $_ => 0 } qw(alloc_image free_image create_base on_delete_hook)),
+    (map { $_ => 0 } qw(alloc_image free_image create_base on_delete_hook volume_qemu_snapshot_method)),
     (map { $_ => 1 } qw(volume_size_info clone_image rename_volume volume_resize volume_import)),
     (map { $_ => 1 } qw(volume_snapshot_info rename_snapshot)),
     (map { $_ => 1 } qw(volume_snapshot volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),

@@ -8,11 +8,13 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "common-lvm/dm.h"
 #include "lvm/share.h"
 #include "lvm/thin.h"
 #include "wire/json.h"
 
-#define SEGMENTS 64 /* an extension adds this part of the LV or more, which bounds their number */
+#define SEGMENTS 64       /* an extension adds this part of the LV or more, which bounds their number */
+#define FLEECING_STEPS 32 /* half of them last for the 10 s until the next loan, at over a step a second */
 
 /* --- the copy engine */
 
@@ -102,32 +104,42 @@ int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, str
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
-        uint64_t limit, spare, size, end = 0;
+        uint64_t limit, wanted, spare, size, end = 0, written = 0;
         int r = find_volume(l, args, &vol, &lv, err) ?: thin_end(l, vol.name, &end, err);
 
         if (r < 0)
                 return r;
-        limit = thin_limit(l, lv);
+        (void) dm_get_write_end(l->vg, vol.name, lv->bytes,
+                                &written); /* the watcher traces the targets of QEMU's jobs */
+        end = MAX(end, written);
+        limit = wanted = thin_limit(l, lv);
+        if (strstr(vol.name, "-fleece-")) /* it gets only what its guest overwrites during a backup */
+                wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
-        size = lvm_round_up(l, share_for_loan(lv->bytes, end, limit, spare));
+        size = lvm_round_up(l, share_for_loan(lv->bytes, end, wanted, spare));
         r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
         if (r < 0)
                 return r;
         *ret = json_object_new_object();
-        r = json_add_uint(*ret, "size", size) ?: json_add_uint(*ret, "limit", limit);
+        r = json_add_uint(*ret, "size", size) ?: json_add_uint(*ret, "limit", limit) ?: json_add_uint(*ret, "wanted", wanted);
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }
 
-/* It keeps the room of a new disk. Less than that again is not worth pausing a guest for. */
+/*
+ * It keeps the room of a new disk. Less than that again is not worth pausing a guest for. The image is new, and nobody
+ * has written beyond its end. So it is neither checked nor cleared, which would take the longer the larger it is.
+ */
 static int trim(Lvm *l, const char *name, uint64_t size, const char *paused_at, struct storaged_error *err)
 {
         uint64_t end = 0, spare = 2 * l->thin_step, written = strtoull(paused_at ?: "0", NULL, 10);
         int r = thin_end(l, name, &end, err);
 
-        if (r < 0 || size < end + 2 * spare)
+        end = MAX(end, written);
+        if (r < 0 || size < lvm_round_up(l, end + spare) + spare)
                 return r;
         r = paused_at ? 0 : lvm_refuse_open(l, name, err);
-        return r < 0 ? r : thin_trim(l, name, MAX(written, end) - end + spare, err);
+        r = r ?: lvm_before(l, "thin.trim", err);
+        return r ?: thin_reduce(l, name, lvm_round_up(l, end + spare), err);
 }
 
 int room_trim(Lvm *l, const struct storaged_config *args, struct storaged_error *err)

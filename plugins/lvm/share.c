@@ -20,3 +20,8 @@ uint64_t share_for_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t sp
                 return limit;
         return room < share / 2 ? size - room + share : size;
 }
+
+uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead)
+{
+        return size < end + ahead / 2 ? end + ahead : size;
+}

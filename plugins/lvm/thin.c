@@ -83,6 +83,14 @@ static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_er
         return 0;
 }
 
+int thin_reduce(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        int r = lvm_cmd(&l->cmd, "reduce a volume", err, "lvreduce -y -f -L %" PRIu64 "b %s/%s", bytes, l->vg, name);
+
+        vg_forget(&l->state);
+        return r;
+}
+
 int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
@@ -102,7 +110,6 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         if (r == 0)
                 r = lvm_clear_from(l, name, end, err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "reduce a volume", err, "lvreduce -y -f -L %" PRIu64 "b %s/%s", end, l->vg, name);
-        vg_forget(&l->state);
+                r = thin_reduce(l, name, end, err);
         return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
 }

@@ -28,3 +28,5 @@ int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
  * is not thin; -EIO if the image is damaged.
  */
 int thin_trim(Lvm *l, const char *name, uint64_t spare, STORAGED_ERR);
+/* Only its last step, for room that nobody has written to. It leaves l->state outdated. */
+int thin_reduce(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);

@@ -52,6 +52,7 @@ class Player:
     TOP = REPO                    # where the nodes have pve/ and tests/pve/
     IS_REAL = False               # through Proxmox VE's own PVE::Storage
     STORAGES = None               # recorded storage -> ours; None: the same, with the recorded names of volumes
+    ALLOC_ACTIVATES = False
     PVE = '"$STORAGED_ROOT"/etc/pve'
 
     def format_for(self, recorded):
@@ -69,6 +70,7 @@ class Player:
 
     def play(self, name):
         self.chapter, self.volumes, self.homes, self.dead = CHAPTERS[name], {}, {}, set()
+        self.new = {}  # volume -> the node that still has it active from its allocation
         for number, line in self.chapter.lines:
             node, *words = line.split()
             try:
@@ -92,6 +94,8 @@ class Player:
             raise Refused(outcome.error + "".join(outcome.warnings))
         result = pveplugin.result_of(outcome, call)
         if call[0] not in QUESTIONS:
+            ends = re.search("activate|free|delete|import|rename|base", call[0])
+            self.new = {v: n for v, n in self.new.items() if f"'{v}'" not in repr(call) or (n == node and not ends)}
             self.after_call(node)
         return result
 
@@ -99,6 +103,7 @@ class Player:
 
     def expect_holders(self, words):
         wanted = {(node, letter) for node, letters in (word.split("=") for word in words) for letter in letters.split(",")}
+        wanted |= {(self.new[volid], letter) for letter, volid in self.volumes.items() if volid in self.new}
         found = set()
 
         def look():
@@ -126,6 +131,8 @@ class Player:
     def do_alloc(self, node, letter, storage, vmid, fmt, kib, name):
         storage = (self.STORAGES or {}).get(storage, storage)
         self.named(letter, self.call(node, "vdisk_alloc", storage, int(vmid), self.format_for(fmt), None, int(kib)), name)
+        if self.ALLOC_ACTIVATES:
+            self.new[self.volumes[letter]] = node
 
     def do_import(self, node, letter, *words):
         """Proxmox VE's own code creates and fills the volume."""

@@ -426,13 +426,8 @@ class PveGuest(LiveChain):
         self.d.content[TOP][self.marks * 4:self.marks * 4 + 4] = [self.marks] * 4
 
     def remove(self, name):
-        info = pve("qemu_volume_snapshot_delete", self.d.volid, name)[name]
-        if name in self.names():
+        if pve("qemu_volume_snapshot_delete", self.d.volid, name):
             self.delete(name)
-        else:
-            self.job("block-stream", device=self.nodes[info["child"]], base_node=self.nodes[info["parent"]],
-                     backing_file=os.path.basename(self.d.path(info["parent"])))
-            pve("volume_snapshot_delete", self.d.volid, name, 1)
         self.d.deleted(name)
 
 
@@ -440,9 +435,10 @@ def under_pve():
     run("sh", "-c", "mkdir -p /etc/pve/priv/storaged/managed; : > /etc/pve/priv/storaged/managed/ibm")
     d = Disk(40)
     d.write(0, 4, 100)
-    same([pve("volume_has_feature", what, d.volid) for what in ("template", "clone")], [1, None])
+    same([pve("volume_has_feature", what, d.volid) for what in ("template", "clone", "sparseinit")], [1, None, 1])
     base = d.become_clone()
     same([pve("volume_has_feature", what, base) for what in ("template", "clone")], [None, 1])
+    same(pve("volume_has_feature", "sparseinit", d.volid), None)  # a linked clone has its template's data
     for i, name in enumerate(("aa", "a1", "bb", "b1")):
         d.write(2 + 8 * i, 10, 101 + i)
         d.snapshot(name)
@@ -457,7 +453,7 @@ def under_pve():
         guest.resize(44 * MIB)
         d.content[TOP] += bytes(4 * MIB // BLOCK)
         assert int(run("blockdev", "--getsize64", d.path())) <= 4 * STEP
-        for name in ("aa", "ee", "a1", "bb"):  # a commit with branches, a stream, another branch, a commit of the top
+        for name in ("aa", "ee", "a1", "bb", "b1"):  # a commit with branches, a stream, another branch, a commit of the top, the last branch
             print(name, file=sys.stderr)
             guest.remove(name)
         guest.snapshot("ff")

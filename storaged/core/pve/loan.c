@@ -158,7 +158,9 @@ static int trim_running(Loan *l, const Need *drive)
         if (r < 0)
                 return r;
         r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
-        r = resume(l) ?: r < 0 ? -EIO : 0;
+        if (r < 0)
+                r = -EIO;
+        r = resume(l) ?: r;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
         return r;
@@ -284,7 +286,7 @@ static int describe(const Loan *l, json_object *answer, json_object **ret)
         uint64_t size = json_get_uint(answer, "size", 0);
         AUTO(freep) char *warning = NULL;
 
-        if (size < json_get_uint(answer, "limit", 0) &&
+        if (size < json_get_uint(answer, "wanted", 0) &&
             str_printf(&warning,
                        "storage '%s' can't hold '%s' at its full size: it has %" PRIu64
                        " MiB for now, and this task fails if the storage fills up",

@@ -78,6 +78,7 @@ class LabPlayer(Player):
 
 class LvmPlayer(LabPlayer, LvmWords):
     STORAGES = dict.fromkeys(("sa", "sb", "sc"), "ibm")
+    ALLOC_ACTIVATES = True
     CAN = {"snapshots", "chains", "death"}
 
     def add_storages(self):

@@ -347,6 +347,25 @@ class Proxmox(RoomCase):
         guest.finish()
         self.tell("after", self.sh("grep 'was paused for' /run/storaged.log"))
 
+    def test_room_that_nobody_has_written_to_returns_without_being_cleared(self):
+        self.sh("pvesm set ibm --saferemove 1")
+        self.addCleanup(self.sh, "pvesm set ibm --saferemove 0")
+        self.job(512, ("activate_volumes", [self.thin]))
+        self.wait_returned()
+        self.assertLess(self.mib(self.thin), 40)
+        counters = self.sh(f"cat /sys/block/$(basename $(realpath {self.device}))/stat").split()
+        self.assertEqual((counters[6], counters[13]), ("0", "0"), "sectors that were written, and discarded")
+
+    def test_a_fleecing_image_borrows_only_ahead_of_its_data(self):
+        name = f"vm-{self.vmid}-fleece-0"
+        size = f"$(blockdev --getsize64 /dev/ibm/{name}.qcow2)"
+        self.assertEqual(self.job(800, ("activate_volumes", [f"ibm:{name}.qcow2"]), ("run_job", f"test {size} = {516 * MIB}"), name=name), "")
+        self.wait_returned()
+
+    def test_a_new_volume_has_its_device(self):
+        self.pve(("vdisk_alloc", "ibm", self.vmid, "raw", self.name, 8192))
+        self.sh(f"test -b /dev/ibm/{self.name}")
+
     def test_empty_disks_borrow_nothing(self):
         self.job(512, ("vmconfig_update_disk", {}, 1, self.vmid, "scsi1", self.thin),
                  ("run_job", f"test $(blockdev --getsize64 {self.device}) = {32 * MIB}"))

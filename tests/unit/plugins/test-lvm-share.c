@@ -30,6 +30,8 @@ static void a_short_loan_grows_only_as_it_is_used(void **state)
         (void) state;
         assert_int_equal(share_for_loan(410, 100, 5000, 410), 410);
         assert_int_equal(share_for_loan(410, 400, 5000, 410), 610);
+        assert_int_equal(share_ahead(320, 160, 320), 320);
+        assert_int_equal(share_ahead(320, 161, 320), 481);
 }
 
 static void a_loan_stays_within_the_spare_space_and_the_limit(void **state)

@@ -18,6 +18,8 @@ my %ANSWERS = (
     list_images          => [],
     volume_snapshot_info => {},
     volume_has_feature   => undef,
+
+    volume_qemu_snapshot_method => 'mixed',
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
     qw(volume_snapshot_delete rename_snapshot on_add_hook),
