@@ -25,6 +25,7 @@
 #include "lvm/grow.h"
 #include "lvm/guard.h"
 #include "lvm/host-lvm.h"
+#include "lvm/layers/chain.h"
 #include "lvm/layers/layer-links.h"
 #include "lvm/locks/cutoff.h"
 #include "lvm/locks/dlm.h"
@@ -436,6 +437,11 @@ static int grow_thin(Act *a)
         return grow_extend(a->l, a->args, &a->answer, a->err);
 }
 
+static int bypass_top(Act *a)
+{
+        return chain_bypass_top(a->l, arg(a, "volume"), a->err);
+}
+
 static int link_layers(Act *a)
 {
         return layer_links_make(a->l, arg(a, "volume"), &a->answer, a->err);
@@ -583,6 +589,7 @@ static const struct {
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "link-layers", link_layers },
+        { "bypass-top", bypass_top },
         { "wipe", wipe },
         { "reap", reap },
         { "thin-list", list_thin },
@@ -622,6 +629,7 @@ const struct storaged_action lvm_actions[] = {
         { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
+        { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE, p_volume },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),

@@ -10,7 +10,7 @@ from labcase import scaled
 from labthin import CLUSTER, PATIENCE, Filler, ThinCase
 
 ADDING = ["snap.parked", "lvm.snapshot.prepared", "lvm.snapshot.renamed", "snap.named", "snap.added", "snap.switched"]
-MERGING = ["merge.extended", "merge.started", "merge.pending", "merge.dismissed", "lvm.replace.decided", "merge.removed"]
+MERGING = ["merge.extended", "merge.started", "merge.pending", "merge.dismissed", "merge.bypassed", "lvm.replace.decided", "merge.removed"]
 
 
 def some(points):

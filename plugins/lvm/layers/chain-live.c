@@ -19,6 +19,7 @@
 #include "lvm/layers/chain.h"
 #include "lvm/layers/replace.h"
 #include "lvm/layers/template.h"
+#include "lvm/places.h"
 #include "lvm/space.h"
 
 #define MERGED_TAG "storaged-merged/"   /* + the UUID of the overlay */
@@ -386,6 +387,24 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
                 return r;
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         return r < 0 ? r : lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* for QEMU to open */
+}
+
+/* The guest is paused meanwhile, so this runs no command of LVM. */
+int chain_bypass_top(Lvm *l, const char *volume, struct storaged_error *err)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        AUTO(open_files_deinit) OpenFiles open = { 0 };
+        char snap[LVM_NAME_MAX];
+        ImageInfo top;
+        int r = l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: open_files_read(&open, err);
+
+        if (r < 0)
+                return r;
+        if (places_read_header(l, NULL, vol.name, &top) < 0 || !chain_is_snapshot_of(top.backing, vol.name, snap) ||
+            find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
+                return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
+                                 vol.name);
+        return layer_empty(l, vol.name, err);
 }
 
 int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)

@@ -2,12 +2,15 @@
 #include "lvm/layers/layer.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
 
 #include "base/str.h"
 #include "lvm/places.h"
+
+#define AUTOCLEAR_OFFSET 88 /* in the header: without these bits, QEMU does not trust the bitmaps */
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -107,6 +110,33 @@ int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, 
         (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
         return lvm_device_path(l, name, path, sizeof(path), err)
                        ?: qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err);
+}
+
+static int write_zeroes(int fd, uint64_t offset, size_t n)
+{
+        AUTO(freep) void *zeroes = calloc(n + 1, 1);
+
+        if (!zeroes)
+                return -ENOMEM;
+        return pwrite(fd, zeroes, n, (off_t) offset) == (ssize_t) n && fsync(fd) == 0 ? 0 : -EIO;
+}
+
+/* Unlike layer_format(), this leaves a valid image wherever it is interrupted. */
+int layer_empty(Lvm *l, const char *name, struct storaged_error *err)
+{
+        AUTO(closep) int fd = -EBADF;
+        char path[PATH_MAX];
+        ImageInfo image = { 0 };
+        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: lvm_refuse_open(l, name, err);
+
+        if (r < 0)
+                return r;
+        fd = open(path, O_WRONLY | O_CLOEXEC);
+        r = fd < 0 ? -errno : places_read_header(l, NULL, name, &image);
+        if (r == 0 && image.has_bitmaps)
+                r = write_zeroes(fd, AUTOCLEAR_OFFSET, sizeof(uint64_t));
+        r = r ?: write_zeroes(fd, image.l1_offset, (size_t) image.l1_bytes);
+        return r < 0 ? error_set(err, r, "cannot empty the qcow2 image in %s: %s", path, strerror(-r)) : 0;
 }
 
 int layer_set_backing(Lvm *l, const char *name, const char *backing, struct storaged_error *err)

@@ -28,6 +28,8 @@ void layer_trim(Lvm *l, const char *name, uint64_t spare);
 
 /* Writes an empty image to an active LV. `backing`: another LV, or "". */
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
+/* Makes an overlay that nobody has open show its backing file. Its clusters leak, and its bitmaps end. */
+int layer_empty(Lvm *l, const char *name, STORAGED_ERR);
 /* Changes only the header: the data is the same. */
 int layer_set_backing(Lvm *l, const char *name, const char *backing, STORAGED_ERR);
 /* The call's bandwidth limit in bytes a second, or 0. */

@@ -3,8 +3,18 @@
 #include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/routes/volume-api.h"
+#include "base/parse.h"
 #include "core/snapshot/snapshot.h"
 #include "core/storage/limit.h"
+
+/* 0: none, or one that the volume's own operation refuses. */
+static uint64_t get_size(Request *r)
+{
+        const char *text = request_get(r, "size");
+        uint64_t bytes = 0;
+
+        return text && parse_alloc_size(text + (text[0] == '+'), &bytes) >= 0 && bytes < INT64_MAX / 2 ? bytes : 0;
+}
 
 static void start(Request *r, enum snapshot_action action, const char *guest, const char *volid)
 {
@@ -14,7 +24,10 @@ static void start(Request *r, enum snapshot_action action, const char *guest, co
                                           .name = request_get(r, "snapname"),
                                           .user = r->user,
                                           .bwlimit = params_get_int(&r->params, "bwlimit", LIMIT_UNSET),
-                                          .is_sync = params_get_bool(&r->params, "sync", false) };
+                                          .is_sync = params_get_bool(&r->params, "sync", false),
+                                          .size = get_size(r),
+                                          .is_relative = str_skip(request_get(r, "size") ?: "", "+"),
+                                          .updates_guest = params_get_bool(&r->params, "update-guest", true) };
 
         snapshot_start(r->core, &request, request_on_reply, r);
 }
@@ -31,26 +44,38 @@ static char *make_volid(Request *r)
         return volname && str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) >= 0 ? volid : NULL;
 }
 
+static void handle_without_guest(Request *r)
+{
+        if (r->route->op == VOLUME_RESIZE)
+                volume_handle_resize(r);
+        else
+                volume_handle(r);
+}
+
 /* In doubt, the volume's own operation asks the in-use check. */
 static void on_known_if_live(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = userdata;
         AUTO(freep) char *volid = make_volid(r);
 
-        if (volid && !err && json_object_get_boolean(reply->data))
+        if (!volid || err || !json_object_get_boolean(reply->data))
+                handle_without_guest(r);
+        else if (r->route->op != VOLUME_RESIZE)
                 start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, NULL, volid);
+        else if (get_size(r) > 0)
+                start(r, SNAPSHOT_RESIZE, NULL, volid);
         else
-                volume_handle(r);
+                volume_handle_resize(r);
 }
 
-void volume_handle_snapshot(Request *r)
+void volume_handle_live(Request *r)
 {
         AUTO(freep) char *volid = make_volid(r);
 
         if (volid && !params_get_bool(&r->params, "reclaim", false)) /* Proxmox VE talks to its guests itself */
                 snapshot_ask_if_live(r->core, volid, on_known_if_live, r);
         else
-                volume_handle(r);
+                handle_without_guest(r);
 }
 
 /* --- of a guest */

@@ -154,7 +154,7 @@ static void on_stat(void *userdata, const Reply *reply, const struct storaged_er
                                     "the current size of the volume is unknown: give the new size without '+'");
 }
 
-static void resize(Request *r)
+void volume_handle_resize(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const char *volname = request_get_volname(r, &err);
@@ -389,16 +389,16 @@ const Route volume_routes[] = {
         ROW("GET", "/holders", volume_params, VOLUME_HOLDERS, READ, "Which nodes and processes use the volume.",
             volume_handle),
         ROW("GET", "/snapshot", volume_params, VOLUME_LIST_SNAPSHOTS, READ, "Snapshots of the volume.", volume_handle),
-        ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle_snapshot),
+        ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle_live),
         ROW("DELETE", "/snapshot", snapshot_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
-            volume_handle_snapshot),
+            volume_handle_live),
         ROW("POST", "/rollback", rollback_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
             volume_handle),
         ROW("POST", "/prepare-merge", snapshot_params, VOLUME_PREPARE_MERGE, CHANGE,
             "Prepares a thin volume for its running guest to merge a snapshot.", volume_handle),
         ROW("POST", "/reclaim", reclaim_params, VOLUME_RECLAIM, CHANGE,
             "Returns the unused space of a thin volume to its storage. The guest must be stopped.", volume_handle),
-        ROW("PUT", "/resize", resize_params, VOLUME_RESIZE, CHANGE, "Changes the size.", resize),
+        ROW("PUT", "/resize", resize_params, VOLUME_RESIZE, CHANGE, "Changes the size.", volume_handle_live),
         ROW("POST", "/clone", clone_params, VOLUME_CLONE, CHANGE, "Creates a linked clone of a template or snapshot.",
             volume_handle),
         ROW("POST", "/template", template_params, VOLUME_TEMPLATE, CHANGE,

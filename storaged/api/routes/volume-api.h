@@ -10,9 +10,10 @@ void volume_handle(Request *r);
 void volume_handle_storage(Request *r);
 /* For handlers that check something first. Takes `args`; NULL: out of memory. */
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args);
+void volume_handle_resize(Request *r);
 
-/* snapshot-api.c: adds or removes a snapshot, through the guest if one runs on the volume. */
-void volume_handle_snapshot(Request *r);
+/* snapshot-api.c: adds or removes a snapshot, or resizes, through the guest if one runs on the volume. */
+void volume_handle_live(Request *r);
 
 /* content-api.c: whether the request's storage takes a file with that content type and name. */
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err);

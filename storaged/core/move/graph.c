@@ -7,6 +7,7 @@
 #include "core/move/graph.h"
 
 #include "core/move/parts.h"
+#include "wire/image/image.h"
 #include "wire/image/layer-link.h"
 #include "wire/traits.h"
 
@@ -134,6 +135,8 @@ json_object *graph_describe_target(const MoveDisk *d, const char *driver, const 
         json_object *node = move_with(TEXTS("driver", d->plan.format, "discard", "unmap"), "file",
                                       TEXTS("driver", driver, "filename", d->to_path));
 
+        if (str_eq(d->plan.format, "qcow2"))
+                node = move_with(node, "l2-cache-size", json_object_new_uint64(IMAGE_L2_CACHE_MAX));
         if (d->to_size != d->plan.size) {
                 if (!str_eq(d->plan.format, "raw"))
                         node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);

@@ -67,6 +67,8 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
 int change_step(Job *j, Change *c, const ChangeDisk *d, const char *step, const char *image,
                 struct storaged_error *err);
 int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err);
+/* An action of the volume's storage. */
+int change_act(Job *j, const ChangeDisk *d, const char *action, json_object **ret, struct storaged_error *err);
 /* Replace d->layers, or only what the guest has open. */
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
 int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
@@ -82,6 +84,9 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 
 /* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
+
+/* --- resize.c: enlarges the one disk of `c` */
+int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err);
 
 /* --- rollback.c: before the first disk is rolled back. */
 int rollback_mark(Job *j, const Change *c, struct storaged_error *err);

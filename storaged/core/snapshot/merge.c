@@ -4,7 +4,7 @@
  * which then takes the child's place and name. Until then the child hides all that has changed below it.
  *
  * If the child is the top, it is outdated by the guest's first write after the switch. So the guest is paused from
- * before the switch until the child is gone.
+ * before the switch until the child is empty.
  */
 #include "core/snapshot/change.h"
 

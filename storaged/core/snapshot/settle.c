@@ -18,6 +18,25 @@ static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, st
         return r ?: change_step(j, c, d, "replace", c->name, err);
 }
 
+/*
+ * Through an empty top the volume shows what the guest writes below it, so the guest need not wait for the renames.
+ * QEMU does not flush what a merge has copied last.
+ */
+static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        if (c->action == SNAPSHOT_REMOVE && change_tell(j, c, d, "flush-all", &why) >= 0 &&
+            change_act(j, d, "bypass-top", NULL, &why) >= 0) {
+                c->lock = cluster_lock_release(c->lock);
+                r = change_resume(j, c, err) ?: change_fault("merge.bypassed", err);
+        } else if (why.code < 0) {
+                job_log(j, "the guest waits until its layers are renamed: %s", why.text);
+        }
+        return r ?: change_step(j, c, d, "replace", c->name, err);
+}
+
 /* `are_known`: the storage has not changed since its layers were read. That keeps the guest's pause short. */
 static int settle_disk(Job *j, Change *c, ChangeDisk *d, bool are_known, struct storaged_error *err)
 {
@@ -30,7 +49,7 @@ static int settle_disk(Job *j, Change *c, ChangeDisk *d, bool are_known, struct 
         if (r < 0)
                 return r;
         if (layers_match(&d->layers) == LAYERS_BYPASSED)
-                return change_step(j, c, d, "replace", c->name, err);
+                return replace_top(j, c, d, err);
         above = layers_find_above_merged(&d->layers, c->name, c->child_link);
         return above ? replace_child(j, c, d, above, err) : 0;
 }

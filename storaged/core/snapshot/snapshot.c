@@ -45,7 +45,11 @@ static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, re
                 fn(userdata, NULL, &err);
                 return;
         }
-        c->request = (SnapshotRequest) { r->action, c->guest, c->volid, c->name, c->user, r->bwlimit };
+        c->request = *r;
+        c->request.guest = c->guest;
+        c->request.volid = c->volid;
+        c->request.name = c->name;
+        c->request.user = c->user;
         spec.id = spec.volname ?: r->volid ?: r->guest;
         spec.data = c;
         spec.free_data = command_free;
@@ -65,7 +69,7 @@ static int find_guest(Job *j, Command *c, struct storaged_error *err)
 
 static int check_guest(const Job *j, const Command *c, struct storaged_error *err)
 {
-        static const char *const verbs[] = { "snapshot", "delsnapshot", "rollback", "listsnapshot" };
+        static const char *const verbs[] = { "snapshot", "delsnapshot", "rollback", "listsnapshot", "resize" };
         enum snapshot_action action = c->request.action;
         const Guest *g = c->found;
 
@@ -320,7 +324,10 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         Command *c = data;
         int r = find_guest(j, c, err) ?: check_guest(j, c, err);
 
-        r = r ?: choose_disks(j, c, err) ?: read_snapshots(j, c, err);
+        r = r ?: choose_disks(j, c, err);
+        if (c->request.action == SNAPSHOT_RESIZE)
+                return r ?: resize_run(j, c->change, &c->request, err);
+        r = r ?: read_snapshots(j, c, err);
         if (r < 0 || c->request.action != SNAPSHOT_LIST)
                 return r ?: check_name(c, err) ?: run_change(j, c, err);
         *ret = TAKE(c->rows);
@@ -334,6 +341,7 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
                 { "qmdelsnapshot", "delsnapshot" },
                 { "qmrollback" },
                 { "list-snapshots" },
+                { NULL, "resize" },
         };
         struct storaged_error err = STORAGED_ERROR_INIT;
         char storage[STORAGE_ID_MAX];

@@ -3,7 +3,7 @@
 /* Snapshots of running guests, and of all disks of a guest (docs/thin.md). */
 #include "core/job/duty.h"
 
-enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHOT_LIST };
+enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHOT_LIST, SNAPSHOT_RESIZE };
 
 typedef struct SnapshotRequest {
         enum snapshot_action action;
@@ -11,6 +11,9 @@ typedef struct SnapshotRequest {
         const char *name, *user;
         int64_t bwlimit; /* as in LimitSpec */
         bool is_sync;
+        /* For SNAPSHOT_RESIZE, which enlarges the top layer under a running guest: */
+        uint64_t size;
+        bool is_relative, updates_guest;
 } SnapshotRequest;
 
 /* Copies the request. Replies with a UPID, or with the list. The guest must be on this node. */

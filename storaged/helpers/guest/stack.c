@@ -8,6 +8,7 @@
 #include "helpers/guest/stack.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
@@ -16,11 +17,13 @@
 #include "base/proc.h"
 #include "helpers/guest/block-job.h"
 #include "wire/guest.h"
+#include "wire/image/image.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 #define PARKING "storaged-parking"
+#define PROBE "storaged-probe"
 #define NAME_SIZE 32
 
 /* A layer is its part of the answer to query-blockstats. */
@@ -163,6 +166,34 @@ static int check_command_line(const Stack *s)
         return 0;
 }
 
+/* After -runas it is not root. */
+static uid_t get_user(const Stack *s)
+{
+        char path[32];
+        struct stat st;
+
+        (void) snprintf(path, sizeof(path), "/proc/%d", s->pid);
+        return stat(path, &st) < 0 ? 0 : st.st_uid;
+}
+
+/* QEMU may have opened its disk before it gave up the right to. Once parked, it could then not return there. */
+static int check_access(const Stack *s)
+{
+        const char *path = get_path(s, s->top);
+        int r = attempt(s, "blockdev-del", TEXTS("node-name", PROBE));
+
+        if (r >= 0)
+                r = execute(s, "blockdev-add",
+                            TEXTS("driver", "host_device", "node-name", PROBE, "filename", path, "locking", "off"),
+                            NULL);
+        if (r == -EREMOTEIO)
+                return error_set(s->err, -EBUSY,
+                                 "QEMU runs as user %u, who can't open %s: give that user access to the volume group's "
+                                 "devices, or stop the guest",
+                                 get_user(s), path);
+        return r ?: execute(s, "blockdev-del", TEXTS("node-name", PROBE), NULL);
+}
+
 static int op_check(Stack *s)
 {
         AUTO_JSON *jobs = NULL;
@@ -177,7 +208,7 @@ static int op_check(Stack *s)
                 return error_set(s->err, -EOPNOTSUPP,
                                  "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
                                  json_get_string(s->args, "disk"));
-        return r;
+        return r < 0 || get_user(s) == 0 ? r : check_access(s);
 }
 
 static int op_show(Stack *s)
@@ -203,12 +234,10 @@ static void make_name(char ret[static NAME_SIZE])
 static json_object *describe_node(const Stack *s, const char *driver, const char *name)
 {
         json_object *cache = json_get(get_file(s, s->top), "cache"), *copy = json_object_new_object();
-        const char *zeroes = str_eq(driver, "qcow2") ? json_get_string(get_node(s, s->top), "detect_zeroes") : NULL;
 
         copy = with_flag(copy, "direct", json_get_bool(cache, "direct", true));
         copy = with_flag(copy, "no-flush", json_get_bool(cache, "no-flush", false));
-        return json_with(TEXTS("driver", driver, "node-name", name, "discard", "unmap", "detect-zeroes", zeroes),
-                         "cache", copy);
+        return json_with(TEXTS("driver", driver, "node-name", name, "discard", "unmap"), "cache", copy);
 }
 
 static json_object *describe_device(const Stack *s, const char *name, const char *path)
@@ -217,13 +246,20 @@ static json_object *describe_device(const Stack *s, const char *name, const char
                          "auto-read-only", true);
 }
 
+/* The commit of a lower layer writes all that the guest has trimmed as data, unless its base detects zeroes. */
 static json_object *describe_layer(const Stack *s, const char *driver, const char *path)
 {
+        bool unmaps = str_eq(json_get_string(get_node(s, s->top), "detect_zeroes"), "unmap");
         char name[NAME_SIZE], file[NAME_SIZE];
+        json_object *node;
 
         make_name(name);
         make_name(file);
-        return json_with(describe_node(s, driver, name), "file", describe_device(s, file, path));
+        node = json_with(describe_node(s, driver, name), "file", describe_device(s, file, path));
+        if (!str_eq(driver, "qcow2"))
+                return node;
+        node = json_with(node, "detect-zeroes", json_object_new_string(unmaps ? "unmap" : "on"));
+        return json_with(node, "l2-cache-size", json_object_new_uint64(IMAGE_L2_CACHE_MAX));
 }
 
 static int add_overlay(const Stack *s, const char *path, json_object *actions)
@@ -249,6 +285,15 @@ static int op_push(Stack *s)
         if (r >= 0)
                 r = fault_point("snap.added");
         return r ?: execute(s, "transaction", TAKE(args), NULL);
+}
+
+static int op_resize(Stack *s)
+{
+        return read_disk(s)
+                       ?: execute(s, "block_resize",
+                                  json_with(TEXTS("node-name", get_name(s->top)), "size",
+                                            json_object_get(json_get(s->args, "size"))),
+                                  NULL);
 }
 
 /* --- merging */
@@ -384,6 +429,8 @@ static int park(const Stack *s)
         r = proc_run(&spec, &result, s->err);
         if (r >= 0 && result.status != 0)
                 return error_set(s->err, -EIO, "can't create %s: %s", path, result.last_error);
+        if (r >= 0 && get_user(s) != 0 && lchown(path, get_user(s), (gid_t) -1) < 0)
+                return error_set(s->err, -errno, "can't give %s to QEMU's user: %s", path, strerror(errno));
         r = r
                     ?: execute(s, "blockdev-add",
                                with_no_backing(describe_parking(
@@ -425,8 +472,9 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 int (*run)(Stack *s);
 
         } ops[] = {
-                { "check", op_check },   { "show", op_show }, { "pin", op_pin },     { "push", op_push },
-                { "commit", op_commit }, { "tidy", op_tidy }, { "flush", op_flush }, { "flush-all", op_flush_all },
+                { "check", op_check }, { "show", op_show },           { "pin", op_pin },
+                { "push", op_push },   { "commit", op_commit },       { "tidy", op_tidy },
+                { "flush", op_flush }, { "flush-all", op_flush_all }, { "resize", op_resize },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

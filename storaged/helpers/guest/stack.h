@@ -11,6 +11,7 @@
  *             With "links" reversed, it returns to the paths
  *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
  *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
+ *   resize    gives the disk the "size"
  *   tidy      cancels the commit, and closes what the guest no longer uses
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest
  *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed

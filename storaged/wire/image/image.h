@@ -16,6 +16,11 @@
 #define IMAGE_SNAPSHOT_NAME_MAX 256
 #define IMAGE_SNAPSHOTS_MAX 65536u
 #define IMAGE_COUNTS_READ (128u << 10) /* the largest read of image_qcow2_used() */
+/*
+ * The most that QEMU may use for the tables of an image that we have it open; it takes only what the image needs. With
+ * its default, a large image can lose writes if anybody resumes the guest after a failed one (decision 0076).
+ */
+#define IMAGE_L2_CACHE_MAX (UINT64_C(8) << 30)
 
 /* Reads up to n bytes at the offset; short only at the end of the file; negative errno. */
 typedef ssize_t (*ImageReadFn)(void *userdata, void *buf, size_t n, uint64_t offset);
@@ -27,9 +32,10 @@ typedef struct ImageInfo {
         char data_file[IMAGE_BACKING_MAX];     /* as in the header; "" also if it is too long */
         uint32_t n_snapshots;                  /* inside the image */
         uint64_t snapshots_offset;
-        uint64_t metadata_end; /* the file must be at least this long */
-        bool has_data_file;    /* the header names another file for the guest's data */
-        bool has_extents;      /* vmdk: the guest's data is in other files */
+        uint64_t l1_offset, l1_bytes; /* qcow2: the table that leads to all of its present data */
+        uint64_t metadata_end;        /* the file must be at least this long */
+        bool has_data_file;           /* the header names another file for the guest's data */
+        bool has_extents;             /* vmdk: the guest's data is in other files */
         bool has_bitmaps;
         bool is_encrypted;
 } ImageInfo;

@@ -40,6 +40,70 @@ class Live(SnapshotCase):
         self.in_any_order(guest)
         self.assertEqual(guest.virsh("dumpxml"), stored)
 
+    def trimmed(self, guest):
+        """The guest starts on the trimmed layer, so its merge is the first change."""
+        guest.kill()
+        self.run_on(1, f"V={guest.volume}; pvesm snapshot add $V s1; pvesm activate $V; qemu-io -d unmap -c 'discard 512M 512M' {guest.disk};"
+                       " pvesm snapshot add $V s2")
+        guest.start(1)
+        self.snapshot(guest, "remove", "s1")
+        self.assertLess(self.lv_sizes()[f"snap_vm-{self.vmid}-disk-0_s2.qcow2"], 64 << 20)
+        self.stop_and_check(guest)
+
+    def test_a_trimmed_layer_is_merged_thin_with_qemu(self):
+        self.trimmed(self.guest(Drive))
+
+    def test_a_trimmed_layer_is_merged_thin_with_libvirt(self):
+        self.trimmed(self.guest(Domain))
+
+    def test_a_running_disk_is_enlarged(self):
+        for kind in Drive, Domain:
+            guest = self.guest(kind)
+            self.run_on(1, f"pvesm resize {guest.volume} 2G; pvesm resize {guest.volume} +1G")
+            self.refused(1, f"pvesm resize {guest.volume} 1G", "can't be shrunk")
+            self.assertIn("virtual size: 3 GiB", self.run_on(1, f"qemu-img info -U {guest.disk}"))
+            self.assertIn(str(3 << 30), self.run_on(1, f"pvesm list ibm --vmid {self.vmid}"))
+            self.stop_and_check(guest)
+
+    def test_a_large_disk_of_libvirt_gets_a_cache_for_all_its_tables(self):
+        guest = self.guest(Domain)
+        self.run_on(1, f"pvesm resize {guest.volume} 512G")
+        for action in "add", "remove":
+            self.snapshot(guest, action, "s1")
+            self.assertIn(f"<max_size unit='bytes'>{65 << 20}<", guest.virsh("dumpxml").split("<backingStore")[0])
+            guest.writes_on()
+
+    def test_the_guest_runs_while_lvm_replaces_its_merged_top(self):
+        guest = self.guest(Drive)
+        self.snapshot(guest, "add", "s1")
+
+        def write(pattern):
+            guest.qmp("human-monitor-command", **{"command-line": f'qemu-io virtio0 "write -q -P {pattern} 1010M 1M"'})
+        write(1)
+        self.addCleanup(self.restart_storaged)
+        self.die_at("lvm.replace.before", f"pvesm snapshot remove {guest.volume} s1")
+        guest.writes_on()
+        write(2)
+        written = guest.freeze()
+        guest.kill()
+        self.run_on(1, f"qemu-io -r -c 'read -P 2 1010M 1M' {guest.disk}")
+        self.restart_storaged()
+        self.wait_settled()
+        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1; pvesm activate {guest.volume}; qemu-io -r -c 'read -P 2 1010M 1M' {guest.disk}")
+        self.assertGreaterEqual(guest.count(), written)
+
+    def test_qemu_that_is_not_root_needs_access_to_the_devices(self):
+        guest = self.guest(Drive)
+        guest.kill()
+        guest.start(1, "-runas 65534:65534")
+        self.refused(1, f"pvesm snapshot add {guest.volume} s1", "give that user access")
+        guest.writes_on()
+        guest.kill()
+        guest.start(1, f"-runas 65534:$(stat -Lc %g {guest.disk})")
+        self.snapshot(guest, "add", "s1")
+        self.snapshot(guest, "remove", "s1")
+        self.stop_and_check(guest)
+
     def branches(self, guest):
         """The guest starts on a branch, so it opens the snapshots by their names."""
         self.snapshot(guest, "add", "root")
@@ -135,6 +199,19 @@ class Backups(SnapshotCase):
         self.assertEqual(guest.count("s1"), count)
         self.snapshot(guest, "remove", "s1")
         self.stop_and_check(guest)
+
+    def test_checkpoints_stay_whole_and_can_be_deleted(self):
+        guest = self.guest(Domain)
+        guest.freeze()
+        for name in "old", "kept":
+            guest.virsh("checkpoint-create-as", name)
+        for n, change in enumerate(("add s1", "add s2", "remove s1", "remove s2"), 1):
+            guest.virsh("qemu-monitor-command", f"""--hmp 'qemu-io -d virtio-disk0/virtio-backend "write -q {1000 + n}M 1M"'""")
+            self.snapshot(guest, *change.split())
+            self.assertIn(f"size='{n << 20}'", guest.virsh("checkpoint-dumpxml", "kept --size --no-domain"), change)
+            if change == "add s2":
+                guest.virsh("checkpoint-delete", "old")
+        guest.virsh("checkpoint-delete", "kept")
 
     def test_a_guest_that_dies_in_a_backup_starts_on_its_overlay(self):
         guest = self.guest(Domain)

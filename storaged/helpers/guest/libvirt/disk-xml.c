@@ -205,11 +205,25 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
                 (void) xmlAddChild(source, label);
         }
         xml_remove(old);
+        if (format && !str_eq(format, "qcow2")) /* libvirt would not start the guest */
+                xml_remove(xml_child(driver, "metadata_cache"));
         xml_remove(xml_child(disk, "auth"));
         xml_remove(xml_child(disk, "backingStore")); /* libvirt reads the new chain from the image */
         if (is_rbd)
                 return set_rbd(connection, source, target, err);
         return xml_set(source, is_device ? "dev" : "file", path) ? 0 : -ENOMEM;
+}
+
+/* QEMU allocates all of this size. What the tables leave is for the reference counts. */
+bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes)
+{
+        const unsigned long long tables = disk_bytes / 8192, by_default = 32 << 20, spare = 1 << 20;
+        char size[24];
+
+        if (tables <= by_default || !str_eq(xml_get(format, "type"), "qcow2") || xml_child(format, "metadata_cache"))
+                return true;
+        (void) snprintf(size, sizeof(size), "%llu", tables + spare);
+        return xmlNewTextChild(xml_add(format, "metadata_cache"), NULL, BAD_CAST "max_size", BAD_CAST size);
 }
 
 bool disk_xml_never_pauses(const xmlNode *disk)

@@ -35,5 +35,7 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
 /* Replaces the <host> elements. `monitors`: mon_host of QEMU's URI, or NULL. */
 int disk_xml_set_monitors(xmlNode *source, const char *monitors);
+/* Lets QEMU cache all tables of a qcow2 <driver> or <format>, unless that has a limit of its own (decision 0076). */
+bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes);
 /* Whether its write errors reach the guest, or are ignored. */
 bool disk_xml_never_pauses(const xmlNode *disk);

@@ -9,6 +9,7 @@
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
 #include "wire/guest.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 int domain_fail(const char *action, struct storaged_error *err)
@@ -154,38 +155,44 @@ static int add_errors(virDomain *domain, json_object *disks)
         return r;
 }
 
-/* libvirt has no call that flushes a paused guest. `ret` may be NULL. The human monitor reports errors as output. */
-static int run_for_flush(virDomain *domain, const char *command, json_object **ret, struct storaged_error *err)
+/* The human monitor reports errors as output. */
+int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
+                   struct storaged_error *err)
 {
+        AUTO_JSON *request = json_with(TEXTS("execute", command), "arguments", args);
         AUTO(freep) char *text = NULL;
         AUTO_JSON *answer = NULL;
 
-        if (virDomainQemuMonitorCommand(domain, command, &text, 0) < 0)
-                return domain_fail("flush its disks", err);
+        if (!request)
+                return -ENOMEM;
+        if (virDomainQemuMonitorCommand(domain, json_text(request), &text, 0) < 0)
+                return domain_fail("use its monitor", err);
         if (json_parse(text, strlen(text), &answer) < 0 || !json_get(answer, "return") ||
             json_object_get_string_len(json_get(answer, "return")) > 0)
-                return error_set(err, -EIO, "QEMU refused to flush its disks: %s", text);
+                return error_set(err, -EIO, "QEMU refused '%s': %s", command, text);
         if (ret)
                 *ret = json_object_get(json_get(answer, "return"));
         return 0;
 }
 
+int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err)
+{
+        return domain_run_qmp(domain, "query-named-block-nodes",
+                              json_with(json_object_new_object(), "flat", json_object_new_boolean(true)), ret, err);
+}
+
 int domain_flush(virDomain *domain, struct storaged_error *err)
 {
         AUTO_JSON *nodes = NULL;
-        int r = run_for_flush(domain, "{\"execute\":\"query-named-block-nodes\",\"arguments\":{\"flat\":true}}", &nodes,
-                              err);
+        int r = domain_list_nodes(domain, &nodes, err);
 
         JSON_EACH (node, nodes) {
                 char command[256];
 
                 if (r < 0 || !str_eq(json_get_string(node, "drv"), "qcow2") || json_get_bool(node, "ro", false))
                         continue;
-                (void) snprintf(command, sizeof(command),
-                                "{\"execute\":\"human-monitor-command\","
-                                "\"arguments\":{\"command-line\":\"qemu-io %s flush\"}}",
-                                json_get_string(node, "node-name") ?: "");
-                r = run_for_flush(domain, command, NULL, err);
+                (void) snprintf(command, sizeof(command), "qemu-io %s flush", json_get_string(node, "node-name") ?: "");
+                r = domain_run_qmp(domain, "human-monitor-command", TEXTS("command-line", command), NULL, err);
         }
         return r;
 }
@@ -196,7 +203,7 @@ int domain_resume(virDomain *domain, struct storaged_error *err)
         virDomainDiskError first = { 0 };
         int r = virDomainGetDiskErrors(domain, &first, 1, 0) == 0
                         ? 0
-                        : run_for_flush(domain, "{\"execute\":\"stop\"}", NULL, err);
+                        : domain_run_qmp(domain, "stop", json_object_new_object(), NULL, err);
 
         free(first.disk);
         if (r < 0)

@@ -11,6 +11,14 @@ int domain_fail(const char *action, struct storaged_error *err);
 /* The caller frees *ret. */
 int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
 int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
+/*
+ * A command of QEMU's monitor, for what libvirt has no call; it then lists the guest as tainted. Takes `args`. `ret`
+ * may be NULL.
+ */
+int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
+                   struct storaged_error *err);
+/* The answer to query-named-block-nodes. */
+int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err);
 /* Flushes its qcow2 images, whether it runs or not. */
 int domain_flush(virDomain *domain, struct storaged_error *err);
 /* If a disk has failed, it flushes first, or QEMU could lose later writes (decision 0076). */

@@ -71,6 +71,8 @@ static int op_copy(const Call *c, struct storaged_error *err)
                 r = disk_xml_set_source(virDomainGetConnect(c->domain), xmlDocGetRootElement(doc), c->args, err);
         if (r < 0)
                 return r;
+        if (!disk_xml_cache_tables(xml_child(xmlDocGetRootElement(doc), "driver"), info.capacity))
+                return -ENOMEM;
         text = xml_to_text(doc);
         r = virDomainBlockCopy(c->domain, c->disk, text, params, ELEMENTSOF(params),
                                VIR_DOMAIN_BLOCK_COPY_REUSE_EXT | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);

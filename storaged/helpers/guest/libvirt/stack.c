@@ -12,7 +12,6 @@
  */
 #include "helpers/guest/libvirt/stack.h"
 
-#include <libvirt/libvirt-qemu.h>
 #include <libxml/parser.h>
 
 #include "base/blockdev.h"
@@ -27,6 +26,7 @@
 #include "wire/json-rows.h"
 
 #define PARKING "/var/lib/libvirt/images"
+#define NODE_SIZE 32
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
 
 #define LAYER_EACH(layer, top) \
@@ -137,7 +137,81 @@ static int op_show(Stack *s)
         return r;
 }
 
+/* --- QEMU's nodes */
+
+/* `kind`: format or storage. Returns `buf`. */
+static const char *name_node(const xmlNode *layer, const char *kind, char buf[static NODE_SIZE])
+{
+        const char *index = xml_get(layer, "index") ?: xml_get(xml_child(layer, "source"), "index");
+
+        (void) snprintf(buf, NODE_SIZE, "libvirt-%s-%s", index ?: "", kind);
+        return buf;
+}
+
+/* For a layer below the top. Afterwards it detects zeroes, which libvirt sets only for a top. */
+static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
+{
+        const xmlNode *below = xml_child(layer, "backingStore");
+        char name[NODE_SIZE], file[NODE_SIZE], backing[NODE_SIZE];
+        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", name_node(layer, "format", name), "file",
+                                name_node(layer, "storage", file), "detect-zeroes", "on");
+        int r = xml_child(below, "source") ? json_add_string(node, "backing", name_node(below, "format", backing))
+                                           : json_add(node, "backing", NULL);
+
+        r = r ?: json_add_new(node, "read-only", json_object_new_boolean(is_read_only));
+        r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
+        return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
+}
+
+static json_object *get_bitmaps(json_object *nodes, const xmlNode *layer)
+{
+        char name[NODE_SIZE];
+
+        return json_get(json_find_row(nodes, "node-name", name_node(layer, "format", name)), "dirty-bitmaps");
+}
+
+static int raise_bitmap(const Stack *s, const xmlNode *disk, const char *name)
+{
+        char top[NODE_SIZE], below[NODE_SIZE];
+        AUTO_JSON *part = TEXTS("node", name_node(xml_child(disk, "backingStore"), "format", below), "name", name);
+        AUTO_JSON *merge = TEXTS("node", name_node(disk, "format", top), "target", name);
+        int r = json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part));
+
+        r = r ?: domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err);
+        return r ?: domain_run_qmp(s->domain, "block-dirty-bitmap-remove", TAKE(part), NULL, s->err);
+}
+
+/*
+ * libvirt continues each dirty bitmap in the new overlay, and leaves its older part in the snapshot. That is about to
+ * become read-only, where no checkpoint can be deleted. A bitmap with still older parts stays: libvirt accepts no gap.
+ */
+static int raise_bitmaps(const Stack *s, const xmlNode *disk)
+{
+        const xmlNode *below = xml_child(disk, "backingStore");
+        AUTO_JSON *nodes = NULL;
+
+        if (domain_list_nodes(s->domain, &nodes, s->err) < 0 || !get_bitmaps(nodes, below) ||
+            reopen_node(s, below, false) < 0)
+                return 0; /* the next activation gathers them */
+        JSON_EACH (bitmap, get_bitmaps(nodes, below)) {
+                const char *name = json_get_string(bitmap, "name");
+
+                if (name && !json_find_row(get_bitmaps(nodes, xml_child(below, "backingStore")), "name", name))
+                        (void) raise_bitmap(s, disk, name); /* likewise */
+        }
+        return reopen_node(s, below, true);
+}
+
 /* --- overlays */
+
+/* 0: unknown. */
+static uint64_t read_size(const Stack *s, const char *disk)
+{
+        virDomainBlockInfo info;
+
+        return virDomainGetBlockInfo(s->domain, disk, &info, 0) < 0 ? 0 : info.capacity;
+}
 
 static bool describe_overlay(xmlNode *disk, const char *path, bool is_device)
 {
@@ -161,6 +235,9 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                 if (!xml_set(row, "name", get_target(disk)) || !xml_set(row, "snapshot", path ? "external" : "no") ||
                     (path && !describe_overlay(row, path, are_devices)))
                         return -ENOMEM;
+                if (path && are_devices &&
+                    !disk_xml_cache_tables(xml_child(row, "driver"), read_size(s, get_target(disk))))
+                        return -ENOMEM;
         }
         text = xml_to_text(doc);
         snapshot = virDomainSnapshotCreateXML(s->domain, text,
@@ -174,20 +251,48 @@ static int op_push(Stack *s)
 {
         int r = read_disk(s) ?: fault_point("snap.added");
 
-        return r ?: push(s, json_get(s->args, "disks"), true);
+        r = r ?: push(s, json_get(s->args, "disks"), true);
+        if (r < 0 || virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
+                return r;
+        r = read_disk(s);
+        JSON_EACH (disk, json_get(s->args, "disks"))
+                r = r ?: raise_bitmaps(s, disk_xml_find(s->live, json_get_string(disk, "disk")));
+        return r;
+}
+
+static int op_resize(Stack *s)
+{
+        return check_call(s,
+                          virDomainBlockResize(s->domain, s->disk, json_get_uint(s->args, "size", 0),
+                                               VIR_DOMAIN_BLOCK_RESIZE_BYTES),
+                          "resize the disk");
 }
 
 /* --- merging */
+
+/* The commit of a lower layer writes all that the guest has trimmed as data, unless its base detects zeroes. */
+static int prepare_base(Stack *s)
+{
+        int r = read_disk(s);
+
+        LAYER_EACH (layer, s->top)
+                if (str_eq(get_path(layer), json_get_string(s->args, "base")))
+                        (void) reopen_node(s, layer, true); /* most merges fit anyway */
+        return r;
+}
 
 /* libvirt takes no name for the header above: it writes that of the base, and "pin" corrects it. */
 static int op_commit(Stack *s)
 {
         unsigned flags =
                 json_get(s->args, "backing") ? VIR_DOMAIN_BLOCK_COMMIT_RELATIVE : VIR_DOMAIN_BLOCK_COMMIT_ACTIVE;
-        int r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
-                                     json_get_string(s->args, "top") ?: "", json_get_uint(s->args, "speed", 0),
-                                     flags | VIR_DOMAIN_BLOCK_COMMIT_BANDWIDTH_BYTES);
+        int r = json_get(s->args, "backing") ? prepare_base(s) : 0;
 
+        if (r < 0)
+                return r;
+        r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
+                                 json_get_string(s->args, "top") ?: "", json_get_uint(s->args, "speed", 0),
+                                 flags | VIR_DOMAIN_BLOCK_COMMIT_BANDWIDTH_BYTES);
         return check_call(s, r, "start the merge");
 }
 
@@ -275,6 +380,7 @@ static int copy_onto_links(Stack *s)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<disk/>", NULL, NULL, 0);
         xmlNode *disk = xmlDocGetRootElement(doc);
+        uint64_t size = read_size(s, s->disk);
         AUTO(freep) char *text = NULL;
         int r;
 
@@ -285,7 +391,7 @@ static int copy_onto_links(Stack *s)
                 const char *link = json_get_string(json_get(s->args, "links"), place_skip_detour(get_path(layer)));
 
                 (void) xmlUnsetProp(layer, BAD_CAST "index");
-                if (link && !set_path(layer, link))
+                if (link && (!set_path(layer, link) || !disk_xml_cache_tables(xml_child(layer, "format"), size)))
                         return -ENOMEM;
         }
         text = xml_to_text(doc);
@@ -316,40 +422,19 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         return r;
 }
 
-/*
- * After a cancelled merge, QEMU 7.2 keeps its base open for writing, so that it can't be opened a second time. libvirt
- * has no call against that. It marks the guest as tainted by this one, so it is only for a second attempt.
- */
-static int drop_write_lock(const Stack *s, const xmlNode *layer)
-{
-        const char *index = xml_get(layer, "index") ?: "", *below = xml_get(xml_child(layer, "backingStore"), "index");
-        AUTO(freep) char *command = NULL, *answer = NULL;
-        char backing[64] = "null";
-        int r;
-
-        if (below)
-                (void) snprintf(backing, sizeof(backing), "\"libvirt-%s-format\"", below);
-        r = str_printf(&command,
-                       "{\"execute\":\"blockdev-reopen\",\"arguments\":{\"options\":[{\"driver\":\"qcow2\","
-                       "\"node-name\":\"libvirt-%s-format\",\"file\":\"libvirt-%s-storage\","
-                       "\"read-only\":true,\"backing\":%s}]}}",
-                       index, index, backing);
-        return r ?: check_call(s, virDomainQemuMonitorCommand(s->domain, command, &answer, 0), "reopen the disk");
-}
-
+/* After a cancelled merge, QEMU 7.2 keeps its base open for writing, so that it can't be opened a second time. */
 static int reopen_layers(Stack *s)
 {
         int r = copy_onto_links(s);
 
         if (r >= 0 || !strstr(s->err->text, "\"write\" lock"))
                 return r;
-        r = 0;
         /* The first is the disk's top, which parking has made read-only. */
         LAYER_EACH (layer, xml_child(xml_child(s->top, "backingStore"), "backingStore"))
                 if (is_link(layer) || is_snapshot(layer))
-                        r = r ?: drop_write_lock(s, layer);
+                        (void) reopen_node(s, layer, true); /* else the second attempt fails, too */
         (void) unlink(s->parking[1]);
-        return r ?: copy_onto_links(s);
+        return copy_onto_links(s);
 }
 
 static int op_pin(Stack *s)
@@ -399,7 +484,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
         } ops[] = {
                 { "check", op_check },         { "show", op_show },     { "pin", op_pin },
                 { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
-                { "flush-all", op_flush_all },
+                { "flush-all", op_flush_all }, { "resize", op_resize },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];
