@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common-file/chain-bitmaps.h"
 #include "common-file/chain.h"
 #include "common-file/graph.h"
 #include "common-file/holders.h"
@@ -185,12 +186,15 @@ static int roll_back(FileStore *fs, STORAGED_VOL, const char *snap, bool is_dry_
                 return r;
         if (is_chain(fs, &c))
                 return chain_rollback(fs, vol, &c, snap, is_dry_run, err);
-        if (c.has_bitmaps) /* QEMU refuses, as the next incremental backup would miss the rollback */
-                return error_set(err, -EBUSY,
-                                 "volume \"%s\" has the dirty bitmaps of a backup, which prevent a rollback: remove "
-                                 "them with `virsh checkpoint-delete` or `qemu-img bitmap --remove`, and take a full "
-                                 "backup afterwards",
-                                 vol->volname);
+        if (c.has_bitmaps && !is_dry_run) { /* QEMU would refuse, as the next increment would miss the rollback */
+                char rel[TREE_PATH_MAX];
+
+                r = run_internal(fs, vol, "-a", snap, true, err) ?: layout_path(fs, vol, rel, err);
+                r = r ?: file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, err);
+                if (r < 0)
+                        return r;
+                file_warn_of_lost_bitmaps(fs, vol, "rollback");
+        }
         r = run_internal(fs, vol, "-a", snap, is_dry_run, err);
         return r < 0 || is_dry_run ? r : store_fault(fs, "rollback.done", err);
 }

@@ -99,6 +99,8 @@ int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_E
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, STORAGED_ERR, const char *fmt, ...)
         __attribute__((format(printf, 6, 7)));
 /* The size of an LV that can hold a full qcow2 image of that virtual size. */
+uint64_t lvm_qcow2_image_bytes(uint64_t bytes);
+/* The same with room for dirty bitmaps, which the LVs of 0.3.0 and of Proxmox VE lack. */
 uint64_t lvm_qcow2_bytes(uint64_t bytes);
 int lvm_remove(Lvm *l, const char *name, STORAGED_ERR);
 /* Renames the volume and changes the tag of its guest. Adds the new tag first, so that there always is one. */

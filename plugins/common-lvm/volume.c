@@ -14,6 +14,9 @@
 #include "common-lvm/store.h"
 #include "common-lvm/unfinished.h"
 
+#define BITMAP_BYTE_COVERS (512u << 10)
+#define BITMAPS_ROOM 64 /* a month of nightly backups, twice: QEMU stores them all anew before it frees the old ones \
+                         */
 #define QCOW2_CLUSTER (128u << 10)
 #define MIB (1u << 20)
 
@@ -105,9 +108,10 @@ static bool qcow2_bytes_noted(const Lvm *l, const VgLv *lv, uint64_t *ret)
 {
         const char *tag = strstr(lv->tags, LVM_SIZE_TAG);
         uint64_t bytes = tag ? strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10) : 0;
-        uint64_t full = lvm_qcow2_bytes(bytes);
+        bool is_full = lv->bytes == lvm_round_up(l, lvm_qcow2_bytes(bytes)) ||
+                       lv->bytes == lvm_round_up(l, lvm_qcow2_image_bytes(bytes));
 
-        if (bytes == 0 || (!thin_is(lv) && lvm_round_up(l, full) != lv->bytes))
+        if (bytes == 0 || (!thin_is(lv) && !is_full))
                 return false;
         *ret = bytes;
         return true;
@@ -261,7 +265,7 @@ int lvm_new_name(Lvm *l, uint32_t vmid, uint32_t format, const char *wanted, cha
         return r;
 }
 
-uint64_t lvm_qcow2_bytes(uint64_t bytes)
+uint64_t lvm_qcow2_image_bytes(uint64_t bytes)
 {
         uint64_t clusters = (bytes + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
         uint64_t l2 = (clusters * 16 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER; /* extended L2 entries have 16 bytes */
@@ -272,6 +276,14 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
         uint64_t table = (blocks * 8 + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
 
         return (clusters + l2 + l1 + blocks + table + 4) * QCOW2_CLUSTER;
+}
+
+/* Each bitmap has a table and its bits. Small disks, such as those of EFI and cloud-init, get no room for them. */
+uint64_t lvm_qcow2_bytes(uint64_t bytes)
+{
+        uint64_t clusters = 1 + (bytes / BITMAP_BYTE_COVERS + QCOW2_CLUSTER - 1) / QCOW2_CLUSTER;
+
+        return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
 }
 
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,

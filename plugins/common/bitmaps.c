@@ -150,7 +150,6 @@ int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const 
 void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action)
 {
         dir->host->log(dir->host->handle, STORAGED_LOG_WARNING,
-                       "the %s has removed the dirty bitmaps of volume %s:%s: delete its guest's checkpoints with "
-                       "`virsh checkpoint-delete --metadata`, and take a full backup",
-                       action, dir->storage, volname);
+                       "the %s has removed the dirty bitmaps of volume %s:%s: take a full backup", action, dir->storage,
+                       volname);
 }

@@ -64,7 +64,7 @@ int room_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, st
                 disk.make_room = make_room;
                 t.size = lv->bytes;
                 r = thin_end(l, name, &t.start, err) ?: lvm_qcow2_size(l, name, &bytes, err);
-                t.start += lvm_qcow2_bytes(bytes) - bytes;
+                t.start += lvm_qcow2_image_bytes(bytes) - bytes;
         }
         return r < 0 ? r : fn(userdata, &disk);
 }

@@ -78,7 +78,7 @@ int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_e
         int r = lvm_find(l, name, &lv, err);
         uint64_t old = r < 0 ? 0 : layer_get_size(lv);
 
-        if (r == 0 && !thin_is(lv))
+        if (r == 0 && !thin_is(lv) && lv->bytes < lvm_qcow2_image_bytes(bytes))
                 r = lvm_extend(l, lv, lvm_qcow2_bytes(bytes), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r < 0 || old == 0 || old == bytes)
                 return r;

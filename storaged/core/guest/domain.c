@@ -43,19 +43,23 @@ FsSeen domain_look(const Core *c, const char *top, const char *name)
         return seen;
 }
 
+FsSeen domain_look_history(const Core *c, const char *folder, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (str_printf(&path, "%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folder, name) >= 0)
+                (void) fs_look(path, &seen);
+        return seen;
+}
+
 FsSeen domain_look_all(const Core *c, const char *name)
 {
         static const char *const folders[] = { "snapshot", "checkpoint" };
         FsSeen all = domain_look(c, "etc", name);
 
-        for (size_t i = 0; all.inode != 0 && i < ELEMENTSOF(folders); i++) {
-                AUTO(freep) char *path = NULL;
-                FsSeen seen = { 0 };
-
-                if (str_printf(&path, "%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folders[i], name) >= 0)
-                        (void) fs_look(path, &seen);
-                all.mtime_ns += seen.mtime_ns;
-        }
+        for (size_t i = 0; all.inode != 0 && i < ELEMENTSOF(folders); i++)
+                all.mtime_ns += domain_look_history(c, folders[i], name).mtime_ns;
         return all;
 }
 

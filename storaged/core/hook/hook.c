@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
+#include "core/guest/checkpoints.h"
 #include "core/guest/follow.h"
 #include "core/guest/places.h"
 #include "core/guest/volumes.h"
@@ -386,6 +387,8 @@ static int on_running(Job *j, Hook *h, struct storaged_error *err)
                 if (h->event.operation == HOOK_STARTED && v->lease == NEED_LEASE_TAKE &&
                     saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0 && warn(h, why.text, err) < 0)
                         return -ENOMEM;
+        if (h->event.operation == HOOK_STARTED)
+                checkpoints_prune_soon(h->core, h->event.name);
         return try_all(j, h, may_take ? activate : activate_if_held, err);
 }
 

@@ -193,8 +193,12 @@ static void on_log(void *userdata, int level, const char *text)
 {
         VolumeJob *j = userdata;
 
-        if (j->task && level == STORAGED_LOG_WARNING && volume_op_has(j->op, OP_WRITES))
+        if (level != STORAGED_LOG_WARNING || !volume_op_has(j->op, OP_WRITES))
+                return;
+        if (j->task)
                 task_log(j->task, "WARN: %s", text);
+        else if (j->fn == job_call_on_reply) /* a part of a job's task */
+                job_call_on_log(j->userdata, level, text);
 }
 
 /* A worker asks before it commits: if the lock expired while it was stopped, it must not. */

@@ -357,6 +357,16 @@ class Stopped(SnapshotCase):
         self.assertTrue(after(add, "pvesm snapshot remove $V first"))
         self.assertFalse(after(f"qemu-io -c 'write 0 1M' -c 'sigraise 9' {disk} || true", "pvesm resize $V 2G"))
 
+    def test_a_full_size_volume_has_room_for_a_month_of_bitmaps(self):
+        volume, disk = "ibm:vm-954-disk-0.qcow2", "/dev/ibm/vm-954-disk-0.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}; pvesm set ibm --thin 1")
+        info = self.run_on(1, f"""pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; pvesm alloc ibm 954 vm-954-disk-0.qcow2 1G --format qcow2
+            pvesm activate {volume}; qemu-img create -q -f qcow2 -o cluster_size=128k,extended_l2=on,preallocation=metadata {disk} 1G
+            for day in $(seq 31); do qemu-img bitmap --add {disk} day$day; done
+            qemu-io -c 'write 0 4k' {disk}; qemu-io -c 'write 1M 4k' {disk}; qemu-img info {disk}""")
+        self.assertEqual((info.count("name: day"), "in-use" in info), (31, False))
+        self.assertEqual([row["size"] for row in json.loads(self.run_on(1, "pvesm list ibm --vmid 954 --output-format json"))], [1 << 30])
+
     def dirty_mib(self, disk, bitmap):
         extents = json.loads(self.run_on(1, f"""qemu-nbd --fork -r -f qcow2 -B {bitmap} -k /run/nbd {disk}
             qemu-img map --output=json --image-opts driver=nbd,server.type=unix,server.path=/run/nbd,x-dirty-bitmap=qemu:dirty-bitmap:{bitmap}

@@ -78,6 +78,27 @@ class GuestMigrate(Migrating):
         self.assertEqual(self.virsh(self.n1, "checkpoint-parent", "web", "monday").out.strip(), "sunday")
         self.assertEqual(changed_since(self.n1, "sunday"), 3)
 
+    def add_guest_with_snapshot(self):
+        """Returns its second disk."""
+        second = self.n1.d.alloc("pool", 100, size="16M", format="qcow2")
+        self.add_guest(fmt="qcow2", devices=f"<disk type='file'><driver type='qcow2'/><source file='{self.n1.d.path(second)}'/>"
+                                            "<target dev='vdb'/></disk>")
+        self.n1.d.pvesm("guest", "snapshot", "add", "web", "before")
+        return second
+
+    def test_checkpoints_end_on_all_disks_if_one_has_lost_its_bitmaps(self):
+        second = self.add_guest_with_snapshot()
+        self.virsh(self.n1, "start", "web")
+        for name in "sunday", "monday":
+            self.virsh(self.n1, "checkpoint-create-as", "web", name)
+        self.virsh(self.n1, "checkpoint-create-as", "web", "unharmed", "--diskspec", "vda,checkpoint=bitmap", "--diskspec", "vdb,checkpoint=no")
+        self.virsh(self.n1, "destroy", "web", "--graceful")
+        self.n1.d.pvesm("snapshot", "rollback", second, "before")
+        self.virsh(self.n1, "start", "web")
+        wait_until(lambda: "deleted the checkpoints" in self.n1.d.log, "they are deleted", PATIENCE)
+        self.assertEqual(self.virsh(self.n1, "checkpoint-list", "web", "--name").out.split(), ["unharmed"])
+        self.virsh(self.n1, "checkpoint-create-as", "web", "sunday")
+
     def migrate_and_listen(self, node, *words):
         """(what came over the second network, its log)"""
         capture = pathlib.Path(self.tmp, "capture")

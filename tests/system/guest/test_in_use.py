@@ -89,10 +89,14 @@ class Rollback(DaemonTest):
         for volid in self.volids:
             self.d.pvesm("activate", volid)
 
-    def test_no_disk_changes_if_one_has_a_bitmap(self):
+    def test_a_bitmap_ends_with_the_rollback(self):
         self.prepare()
         run("qemu-img", "bitmap", "--add", self.paths[1], "nightly")
-        self.is_refused_until("bitmap --remove", lambda: run("qemu-img", "bitmap", "--remove", self.paths[1], "nightly"))
+        self.assertNotEqual(self.d.pvesm("snapshot", "rollback", self.volids[1], "unknown", check=False).rc, 0)
+        self.assertIn("nightly", run("qemu-img", "info", self.paths[1]).out)
+        self.assertIn("take a full backup", self.d.pvesm("guest", "snapshot", "rollback", "100", "before").out)
+        self.on_both("-r", "-c", "read -P 0 0 64k")
+        self.assertNotIn("nightly", run("qemu-img", "info", self.paths[1]).out)
 
     def test_no_disk_changes_if_one_is_marked_corrupt(self):
         self.prepare()

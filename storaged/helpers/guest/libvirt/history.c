@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/history.h"
 
+#include <libvirt/virterror.h>
+
 #include "base/macro.h"
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virDomainCheckpoint *, virDomainCheckpointFree)
+DEFINE_CLEANUP(xmlNode *, xmlFreeNode)
 
 int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *err)
 {
@@ -56,6 +59,71 @@ int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct stor
                         return domain_fail("store the checkpoints", err);
         }
         return 0;
+}
+
+static virDomainCheckpoint *redefine(virDomain *domain, xmlDoc *doc, unsigned flags)
+{
+        AUTO(freep) char *xml = xml_to_text(doc);
+
+        return virDomainCheckpointCreateXML(domain, xml, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE | flags);
+}
+
+/* libvirt deletes no bitmap if one is missing, and those that stay block their name. So it gets one disk at a time. */
+static int delete_by_disks(virDomain *domain, xmlDoc *doc, struct storaged_error *err)
+{
+        xmlNode *disks = xml_child(xmlDocGetRootElement(doc), "disks"), *next;
+        AUTO(xmlFreeNodep) xmlNode *all = xmlDocCopyNode(disks, doc, 1);
+
+        while ((next = xml_child(all, "disk"))) {
+                AUTO(virDomainCheckpointFreep) virDomainCheckpoint *part = NULL;
+
+                while (xml_child(disks, "disk"))
+                        xml_remove(xml_child(disks, "disk"));
+                xmlUnlinkNode(next);
+                (void) xmlAddChild(disks, next);
+                part = redefine(domain, doc, 0);
+                if (!part || (virDomainCheckpointDelete(part, 0) < 0 &&
+                              virDomainCheckpointDelete(part, VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY) < 0))
+                        return domain_fail("store the checkpoints", err);
+        }
+        return all ? 0 : -ENOMEM;
+}
+
+/* 1: it is deleted. */
+static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = virDomainCheckpointGetXMLDesc(checkpoint, VIR_DOMAIN_CHECKPOINT_XML_SECURE);
+        AUTO(virDomainCheckpointFreep) virDomainCheckpoint *valid = NULL;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int state = VIR_DOMAIN_NOSTATE;
+
+        if (!xml) /* a backup tool has just deleted it */
+                return 0;
+        if (domain_parse(xml, &doc, err) < 0)
+                return err->code;
+        /* A guest that is still arriving has not loaded its bitmaps. */
+        if (virDomainGetState(domain, &state, NULL, 0) < 0 || state != VIR_DOMAIN_RUNNING)
+                return 0;
+        valid = redefine(domain, doc, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE);
+        if (valid || virGetLastErrorCode() != VIR_ERR_CHECKPOINT_INCONSISTENT)
+                return 0;
+        return delete_by_disks(domain, doc, err) ?: 1;
+}
+
+int checkpoints_prune(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        AUTO(freep) virDomainCheckpoint **all = NULL;
+        int n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL), n_deleted = 0;
+        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
+
+                if (r >= 0)
+                        r = prune_one(domain, checkpoint, err);
+                n_deleted += r > 0;
+        }
+        return r < 0 ? r : json_add_int(o, "deleted", n_deleted);
 }
 
 /* --- snapshots */

@@ -11,7 +11,10 @@
 int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *err);
 /* Replaces libvirt's records with `checkpoints`, which may be NULL. It does not touch the bitmaps. */
 int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err);
+/* Deletes the checkpoints of a running guest that have lost a bitmap, with their other ones. Adds the number "deleted".
+ */
+int checkpoints_prune(virDomain *domain, json_object *o, struct storaged_error *err);
 
-/* The same for "snapshots", with the index of the "current" one. */
+/* Read and replace "snapshots", with the index of the "current" one. */
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
