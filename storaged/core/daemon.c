@@ -124,6 +124,7 @@ static const Duty *const duties[] = {
         &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &snapshot_duty,         /* core/snapshot/settle.c */
+        &rollback_duty,         /* core/snapshot/rollback.c */
         &hook_events_duty,      /* core/hook/event.c */
         &migration_duty,        /* core/migration/migration.c */
         &autostart_duty,        /* core/migration/autostart.c */

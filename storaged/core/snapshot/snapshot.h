@@ -23,5 +23,5 @@ void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdat
 /* Replies with {"node"} of the guest. */
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 
-/* Finishes or undoes what an earlier storaged has left. */
-extern const Duty snapshot_duty;
+/* These finish or undo what an earlier storaged has left. */
+extern const Duty snapshot_duty, rollback_duty;

@@ -17,6 +17,7 @@ static const JsonField fields[] = {
         JSON_STRING(Mark, to, "to", JSON_LENIENT),
         JSON_STRING(Mark, node, "node", JSON_REQUIRED),
         JSON_STRING(Mark, id, "id", JSON_REQUIRED),
+        JSON_STRING(Mark, last, "last", JSON_LENIENT),
         JSON_UINT(Mark, since, "since", JSON_LENIENT),
         JSON_INT(Mark, identity, "identity", JSON_IF(Mark, has_identity)),
         JSON_INT(Mark, copy_identity, "copy_identity", JSON_LENIENT),

@@ -23,6 +23,7 @@ typedef struct Mark {
         enum mark_state state;
         char *volume, *from, *to; /* `to` may be NULL */
         char *node, *id;          /* of the move */
+        char *last; /* of a rollback that may be finished unasked: the volume that is marked and rolled back last */
         uint64_t since;
         bool has_identity;
         int64_t identity;      /* the ctime of a volume that has moved */

@@ -99,6 +99,19 @@ class GuestMigrate(Migrating):
         self.assertEqual(self.virsh(self.n1, "checkpoint-list", "web", "--name").out.split(), ["unharmed"])
         self.virsh(self.n1, "checkpoint-create-as", "web", "sunday")
 
+    def test_the_next_storaged_finishes_an_interrupted_rollback(self):
+        paths = [self.n1.d.path(volid) for volid in (self.add_guest_with_snapshot(), self.volids["web"])]
+        for path in paths:
+            run("qemu-io", "-c", "write -P 7 8M 64k", path)
+        self.restart(self.n1, "dir.rollback.done=kill")
+        self.assertNotEqual(self.n1.d.pvesm("guest", "snapshot", "rollback", "web", "before", check=False).rc, 0)
+        self.assertIn("has not finished", self.virsh(self.n1, "start", "web", check=False).err)
+        self.restart(self.n1)
+        wait_until(lambda: self.n1.d.log.count("finished the interrupted rollback") == 2, "both disks are rolled back", PATIENCE)
+        for path in paths:
+            run("qemu-io", "-r", "-c", "read -P 0 8M 64k", path)
+        self.virsh(self.n1, "start", "web")
+
     def migrate_and_listen(self, node, *words):
         """(what came over the second network, its log)"""
         capture = pathlib.Path(self.tmp, "capture")
