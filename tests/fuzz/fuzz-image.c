@@ -37,10 +37,17 @@ static ssize_t read_input(void *userdata, void *buf, size_t n, uint64_t offset)
 
 static int check_snapshot(void *userdata, const ImageSnapshot *s)
 {
-        (void) userdata;
+        *(ImageSnapshot *) userdata = *s;
         if (strnlen(s->name, sizeof(s->name)) == sizeof(s->name) || strnlen(s->id, sizeof(s->id)) == sizeof(s->id))
                 abort();
         return 0;
+}
+
+static void check_range(void *userdata, uint64_t offset, uint64_t end)
+{
+        (void) userdata;
+        if (offset > end)
+                abort();
 }
 
 static int check_extent(void *userdata, const char *name)
@@ -64,6 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         Input in = { .data = data, .n = n, .read_max = READ_MAX };
         uint64_t end = 0;
         ImageInfo info;
+        ImageSnapshot last = { 0 };
         uint64_t used;
 
         if (image_qcow2_end(read_input, &in, &end) == 0 && (end == 0 || end > INT64_MAX))
@@ -72,11 +80,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
         check(image_qcow2_read(read_input, &in, &info), &info);
         check(image_vmdk_read(read_input, &in, &info), &info);
         check(image_probe(read_input, &in, &info), &info);
-        (void) image_qcow2_snapshots(read_input, &in, check_snapshot, NULL);
+        (void) image_qcow2_snapshots(read_input, &in, check_snapshot, &last);
         in.read_max = IMAGE_COUNTS_READ;
         if (image_qcow2_used(read_input, &in, n, &used) == 0 && used > n)
                 abort();
         in.read_max = EXTENTS_READ_MAX;
         (void) image_vmdk_extents(read_input, &in, check_extent, NULL);
+        in.n_reads = 0;
+        (void) image_qcow2_changes(read_input, &in, last.name, NULL, check_range, NULL);
         return 0;
 }

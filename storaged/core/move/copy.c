@@ -251,8 +251,11 @@ static int copy_state(Job *j, Move *m, MoveDisk *d, size_t state, struct storage
         write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
         write.args = move_with(write.args, "read-back", json_object_new_boolean(!m->spec->skip_verify));
         read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
-        if (state > 0)
+        if (state > 0) {
                 write.args = move_with(write.args, "since", json_object_new_string(d->copied_layers));
+                write.args =
+                        move_with(write.args, "since-snapshot", json_object_new_string(get_state_name(d, state - 1)));
+        }
         offer_volume(d, &write, true);
         offer_volume(d, &read, false);
         /* A raw file or device has no header that its plugin would have to check. */

@@ -6,7 +6,8 @@
  * "volume", the plugin opens the target, or else the source, if it can.
  *
  * The reply's "layers" names the source's files. If the next state is those files with one more on top, "since" limits
- * the copy to what that layer has. Only this call knows where that is, so it reads the target back itself.
+ * the copy to what that layer has; with "since-snapshot" also to what has changed inside one file. Only this call knows
+ * where that is, so it reads the target back itself.
  */
 #include "host/worker/call.h"
 
@@ -115,6 +116,7 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
         int r;
 
         c->target->transfer->since = json_get_string(c->args, "since");
+        c->target->transfer->since_snapshot = json_get_string(c->args, "since-snapshot");
         source.is_shared = target.is_shared = live_size > 0;
         r = from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream);
         if (r >= 0 && !from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))

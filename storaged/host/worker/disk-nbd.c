@@ -16,6 +16,7 @@
 
 #include "base/libnbd.h"
 #include "base/str.h"
+#include "wire/image/image.h"
 
 #define EXTENT_MAX (1ull << 31)
 #define EVICT_EVERY (16u << 20)
@@ -138,6 +139,14 @@ typedef struct LayerMap {
         uint64_t done, size;
 } LayerMap;
 
+static void mark_range(void *userdata, uint64_t offset, uint64_t end)
+{
+        const LayerMap *m = userdata;
+
+        for (uint64_t at = offset / m->block; at * m->block < MIN(end, m->size); at++)
+                m->bits[at / NBBY] |= (uint8_t) (1u << at % NBBY);
+}
+
 /* The depth is 1 in the top layer, and 0 where no layer has anything. */
 static int on_depths(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
 {
@@ -145,10 +154,10 @@ static int on_depths(void *userdata, const char *context, uint64_t offset, uint3
 
         (void) context, (void) error;
         for (size_t i = 0; i + 1 < n && offset == m->done && offset < m->size; i += 2) {
-                offset = m->done = MIN(offset + entries[i], m->size);
-                for (uint64_t at = (offset - MIN(entries[i], offset)) / m->block;
-                     entries[i + 1] < 2 && at * m->block < offset; at++)
-                        m->bits[at / NBBY] |= (uint8_t) (1u << at % NBBY);
+                m->done = MIN(offset + entries[i], m->size);
+                if (entries[i + 1] < 2)
+                        mark_range(m, offset, m->done);
+                offset = m->done;
         }
         return 0;
 }
@@ -174,6 +183,26 @@ uint8_t *disk_map_top_layer(const Disk *d, size_t block)
                 nbd.close(h);
         }
         return goes_on ? TAKE(bits) : NULL;
+}
+
+static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
+{
+        ssize_t k = pread(*(int *) fd, buf, n, (off_t) offset);
+
+        return k < 0 ? -errno : k;
+}
+
+/* QEMU or another node may have written past the page cache. */
+uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block)
+{
+        AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        AUTO(freep) uint8_t *bits = fd < 0 ? NULL : calloc(d->size / block / NBBY + 1, 1);
+        LayerMap m = { bits, block, .size = d->size };
+
+        if (!bits || posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) != 0 ||
+            posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM) != 0)
+                return NULL;
+        return image_qcow2_changes(read_file, &fd, from, to, mark_range, &m) < 0 ? NULL : TAKE(bits);
 }
 
 /* One connection is enough to work with. */

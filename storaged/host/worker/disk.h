@@ -112,6 +112,8 @@ bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
  * NULL: that is not known.
  */
 uint8_t *disk_map_top_layer(const Disk *d, size_t block);
+/* The same for what may differ between two states inside the file d->name; see image_qcow2_changes(). */
+uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block);
 /* Connects to such a socket. */
 int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err);
 

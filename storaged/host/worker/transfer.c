@@ -157,12 +157,25 @@ static void describe_by_header(const char *path, Offer *offer)
                 digest_sha1_hex(lower, strlen(lower), offer->lower_layers);
 }
 
-/* An internal snapshot is in the same files as the other states. */
+/* Leaves `ret` as it is if a name may have been cut off. */
+static void digest_inner(const Offer *offer, const char *snapshot, char ret[static DIGEST_SHA1_HEX])
+{
+        AUTO(freep) char *both = NULL;
+
+        if (offer->name[0] == '/' && strlen(offer->name) < sizeof(offer->name) - 1 &&
+            strlen(snapshot) < sizeof(offer->snapshot) - 1 && str_printf(&both, "%s@%s", snapshot, offer->name) >= 0)
+                digest_sha1_hex(both, strlen(both), ret);
+}
+
 static void describe_layers(const struct storaged_disk *disk, Offer *offer)
 {
         const char *image = disk && disk->image && !disk->snapshot ? disk->image : "", *text = str_skip(image, "json:");
         AUTO_JSON *graph = NULL;
 
+        if (disk && disk->image && disk->snapshot) {
+                (void) snprintf(offer->snapshot, sizeof(offer->snapshot), "%s", disk->snapshot);
+                digest_inner(offer, disk->snapshot, offer->layers);
+        }
         if (image[0] == '/' && str_eq(disk->format, "qcow2"))
                 describe_by_header(image, offer);
         if (!text || json_parse(text, strlen(text), &graph) < 0)
@@ -263,7 +276,7 @@ static int receive_offer(Transfer *t, struct storaged_stream *s, struct storaged
         t->has_offer = true;
         t->offer = packet.offer;
         t->offer.name[sizeof(t->offer.name) - 1] = t->offer.origin[sizeof(t->offer.origin) - 1] = '\0';
-        t->offer.socket[sizeof(t->offer.socket) - 1] = '\0';
+        t->offer.socket[sizeof(t->offer.socket) - 1] = t->offer.snapshot[sizeof(t->offer.snapshot) - 1] = '\0';
         t->offer.layers[DIGEST_SHA1_HEX - 1] = t->offer.lower_layers[DIGEST_SHA1_HEX - 1] = '\0';
         s->bytes = t->offer.bytes;
         s->origin = t->offer.origin[0] ? t->offer.origin : NULL;
@@ -337,6 +350,21 @@ static int read_to_end(const Transfer *t, const struct storaged_stream *s, Disk 
         return r < 0 ? fail_receive(s, r, err) : 0;
 }
 
+/* What has changed since the state that the target has; NULL: that is not known. */
+static uint8_t *map_changes(const Transfer *t, const Disk *source)
+{
+        const Offer *o = &t->offer;
+        char inner[DIGEST_SHA1_HEX] = "";
+
+        if (str_eq(t->since, o->lower_layers))
+                return disk_map_top_layer(source, COPY_BLOCK);
+        if (t->since_snapshot && o->socket[0] && o->layers[0])
+                digest_inner(o, t->since_snapshot, inner);
+        if (!str_eq(t->since, inner))
+                return NULL;
+        return disk_map_changes(source, t->since_snapshot, o->snapshot[0] ? o->snapshot : NULL, COPY_BLOCK);
+}
+
 int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c, struct storaged_error *err)
 {
         AUTO(disk_close) Disk source = DISK_INIT;
@@ -348,8 +376,8 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
         s->received = source.size;
         if (r < 0 || (most < DISK_ENDLESS && roundup(source.size, 512) < most))
                 return r; /* a file that is too short is not worth copying */
-        if (t->since && *t->since && str_eq(t->since, t->offer.lower_layers) && c->content == COPY_TO_EARLIER) {
-                c->changed = t->changed = disk_map_top_layer(&source, COPY_BLOCK);
+        if (t->since && *t->since && c->content == COPY_TO_EARLIER) {
+                c->changed = t->changed = map_changes(t, &source);
                 c->mapped = source.size - source.size % COPY_BLOCK; /* the target may have older data behind its end */
         }
         c->source = &source;

@@ -11,6 +11,7 @@ typedef struct Offer {
         char socket[DISK_SOCKET_MAX]; /* of its qemu-nbd; or "" */
         /* Digests of the names of an image's files, with and without its top layer; or "". */
         char layers[DIGEST_SHA1_HEX], lower_layers[DIGEST_SHA1_HEX];
+        char snapshot[256]; /* inside the file `name`; or "". `layers` is then a digest of both */
 } Offer;
 
 typedef struct Transfer {
@@ -20,9 +21,10 @@ typedef struct Transfer {
         /* set by the call */
         bool is_local; /* the other end is a worker, and the importer understands offers */
         bool wants_read_back;
-        bool locks_source; /* an offered file must have no writer */
-        int peer;          /* borrowed; the transfer stops if this connection ends. -1: none */
-        const char *since; /* or NULL. The target has the content of the offer that had these layers */
+        bool locks_source;          /* an offered file must have no writer */
+        int peer;                   /* borrowed; the transfer stops if this connection ends. -1: none */
+        const char *since;          /* or NULL. The target has the content of the offer that had these layers */
+        const char *since_snapshot; /* or NULL: the name of that state */
 
         uint8_t *changed; /* since then, if that is known; see Copy */
         bool has_offer;

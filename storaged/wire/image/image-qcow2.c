@@ -13,6 +13,8 @@
 #define QCOW2_MAGIC 0x514649fbu /* "QFI\xfb" */
 #define QCOW2_HEAD 4096
 #define QCOW2_INCOMPAT_DATA_FILE (1u << 2)
+#define QCOW2_INCOMPAT_EXTENDED_L2 (1u << 4)
+#define QCOW2_COPIED (UINT64_C(1) << 63) /* in a table's entry: nothing else refers to that cluster */
 #define QCOW2_INCOMPAT_KNOWN 0x1fu
 #define QCOW2_EXT_BITMAPS 0x23852875u
 #define QCOW2_EXT_DATA_FILE 0x44415441u
@@ -211,7 +213,7 @@ int image_qcow2_read(ImageReadFn read, void *userdata, ImageInfo *ret)
 /* Reads the entry at *offset and moves *offset to the next one. */
 static int read_snapshot(ImageReadFn read, void *userdata, uint64_t *offset, ImageSnapshot *ret)
 {
-        uint8_t head[QCOW2_SNAP_HEAD], extra[8];
+        uint8_t head[QCOW2_SNAP_HEAD], extra[16] = { 0 };
         uint32_t n_id, n_name, n_extra, cut;
         ssize_t n = read(userdata, head, sizeof(head), *offset);
 
@@ -222,12 +224,18 @@ static int read_snapshot(ImageReadFn read, void *userdata, uint64_t *offset, Ima
         n_extra = be32(head + 36);
         if (n_extra > QCOW2_SNAP_EXTRA_MAX || n_name == 0)
                 return -EBADMSG;
-        *ret = (ImageSnapshot) { .ctime = be32(head + 16), .vm_state_bytes = be32(head + 32) };
-        if (n_extra >= sizeof(extra)) { /* version 3: 64-bit size of the VM state */
-                n = read(userdata, extra, sizeof(extra), *offset + QCOW2_SNAP_HEAD);
-                if (n != (ssize_t) sizeof(extra))
-                        return n < 0 ? (int) n : -EBADMSG;
+        *ret = (ImageSnapshot) { .ctime = be32(head + 16),
+                                 .vm_state_bytes = be32(head + 32),
+                                 .l1_offset = be64(head),
+                                 .l1_bytes = (uint64_t) be32(head + 8) * 8 };
+        if (n_extra >= 8) { /* version 3: the 64-bit sizes of the VM state and of the disk */
+                int r = read_all(read, userdata, extra, n_extra < sizeof(extra) ? 8 : sizeof(extra),
+                                 *offset + QCOW2_SNAP_HEAD);
+
+                if (r < 0)
+                        return r;
                 ret->vm_state_bytes = be64(extra);
+                ret->bytes = be64(extra + 8);
         }
         if (n_id < sizeof(ret->id)) {
                 n = read(userdata, ret->id, n_id, *offset + QCOW2_SNAP_HEAD + n_extra);
@@ -372,5 +380,97 @@ int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t
         }
         if (r == 0)
                 *ret = sum << bits;
+        return r;
+}
+
+/* --- what differs between two states: they have the same data wherever their tables have the same entry */
+
+typedef struct Comparison {
+        ImageReadFn read;
+        void *userdata;
+        ImageRangeFn fn;
+        void *fn_userdata;
+        const char *names[2]; /* of the states that are still to be found */
+        ImageSnapshot states[2];
+        uint64_t cluster;
+        size_t entry; /* the size of one in an L2 table */
+} Comparison;
+
+/* Of several with one name, QEMU takes the first. */
+static int find_states(void *userdata, const ImageSnapshot *s)
+{
+        Comparison *c = userdata;
+
+        for (size_t i = 0; i < 2; i++)
+                if (c->names[i] && strcmp(c->names[i], s->name) == 0) {
+                        c->states[i] = *s;
+                        c->names[i] = NULL;
+                }
+        return 0;
+}
+
+/* *ret: the offset of the L2 table, or 0. */
+static int find_table(const Comparison *c, const ImageSnapshot *state, uint64_t index, uint64_t *ret)
+{
+        uint8_t entry[8];
+        int r = -EBADMSG;
+
+        if (state->l1_bytes <= QCOW2_L1_MAX && index < state->l1_bytes / 8 &&
+            table_end(state->l1_offset, state->l1_bytes, c->cluster))
+                r = read_all(c->read, c->userdata, entry, sizeof(entry), state->l1_offset + index * 8);
+        if (r < 0)
+                return r;
+        *ret = be64(entry) & ~QCOW2_COPIED;
+        return *ret == 0 || table_end(*ret, c->cluster, c->cluster) ? 0 : -EBADMSG;
+}
+
+/* `offset`: of the first cluster that the tables describe. */
+static int compare_tables(const Comparison *c, const uint64_t tables[static 2], uint64_t offset)
+{
+        uint8_t parts[2][QCOW2_HEAD] = { 0 };
+        size_t n = (size_t) MIN(c->cluster, QCOW2_HEAD);
+
+        for (uint64_t at = 0; at < c->cluster; at += n) {
+                for (size_t i = 0; i < 2; i++) {
+                        int r = tables[i] ? read_all(c->read, c->userdata, parts[i], n, tables[i] + at) : 0;
+
+                        if (r < 0)
+                                return r;
+                }
+                for (size_t i = 0; i < n; i += c->entry, offset += c->cluster)
+                        if ((be64(parts[0] + i) ^ be64(parts[1] + i)) & ~QCOW2_COPIED ||
+                            memcmp(parts[0] + i + 8, parts[1] + i + 8, c->entry - 8) != 0)
+                                c->fn(c->fn_userdata, offset, offset + c->cluster);
+        }
+        return 0;
+}
+
+int image_qcow2_changes(ImageReadFn read, void *userdata, const char *from, const char *to, ImageRangeFn fn,
+                        void *fn_userdata)
+{
+        Comparison c = { read, userdata, fn, fn_userdata, { from, to } };
+        uint64_t common, span;
+        uint8_t h[80];
+        ImageInfo info;
+        int r = read_all(read, userdata, h, sizeof(h), 0) ?: image_qcow2_read(read, userdata, &info);
+
+        if (r != 0)
+                return r;
+        c.states[1] = (ImageSnapshot) { .bytes = info.bytes, .l1_offset = info.l1_offset, .l1_bytes = info.l1_bytes };
+        r = image_qcow2_snapshots(read, userdata, find_states, &c);
+        if (r < 0 || c.names[0] || c.names[1])
+                return r ?: -ENOENT;
+        if (info.has_data_file || be32(h + 20) < 9 || be32(h + 20) > 21)
+                return -EOPNOTSUPP;
+        c.cluster = UINT64_C(1) << be32(h + 20);
+        c.entry = be32(h + 4) > 2 && (be64(h + 72) & QCOW2_INCOMPAT_EXTENDED_L2) ? 16 : 8;
+        span = c.cluster / c.entry * c.cluster;
+        common = MIN(c.states[0].bytes, c.states[1].bytes);
+        for (uint64_t i = 0, tables[2] = { 0 }; r == 0 && i * span < common; i++) {
+                r = find_table(&c, &c.states[0], i, &tables[0]) ?: find_table(&c, &c.states[1], i, &tables[1]);
+                if (r == 0 && tables[0] != tables[1])
+                        r = compare_tables(&c, tables, i * span);
+        }
+        fn(fn_userdata, common, UINT64_MAX);
         return r;
 }

@@ -45,9 +45,12 @@ typedef struct ImageSnapshot {
         char name[IMAGE_SNAPSHOT_NAME_MAX];
         int64_t ctime;
         uint64_t vm_state_bytes;
+        uint64_t bytes; /* the virtual size; 0: unknown */
+        uint64_t l1_offset, l1_bytes;
 } ImageSnapshot;
 
 typedef int (*ImageSnapshotFn)(void *userdata, const ImageSnapshot *snapshot);
+typedef void (*ImageRangeFn)(void *userdata, uint64_t offset, uint64_t end);
 typedef int (*ImageExtentFn)(void *userdata, const char *name);
 
 /* 0; -EBADMSG: not a valid image of that format; else the error of `read`. */
@@ -70,6 +73,13 @@ int image_probe(ImageReadFn read, void *userdata, ImageInfo *ret);
  * estimate while somebody writes. -EOPNOTSUPP: the counts don't have the usual 16 bits.
  */
 int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t *ret);
+
+/*
+ * Passes each range to `fn` in which the snapshot `to` (NULL: the present state) may differ from the snapshot `from`.
+ * Nobody may write meanwhile. -ENOENT: no such snapshot; -EOPNOTSUPP: the tables don't tell.
+ */
+int image_qcow2_changes(ImageReadFn read, void *userdata, const char *from, const char *to, ImageRangeFn fn,
+                        void *fn_userdata);
 
 static inline bool image_refers_to_files(const ImageInfo *info)
 {

@@ -73,7 +73,32 @@ class Stopped(Case):
         self.same(self.read(self.move(volume, "c2", drop_snapshots=1)), self.read(volume))
 
     def test_a_chain_is_read_by_its_layers(self):
-        self.add_dirs("c1", "c2", snapshot_as_volume_chain=1, preallocation="off")
+        self.reads_only_changes(is_chain=1)
+
+    def test_internal_snapshots_are_read_by_their_differences(self):
+        self.reads_only_changes(is_chain=0)
+
+    def test_internal_snapshots_of_any_layout_size_and_branch_arrive_whole(self):
+        self.add_dirs("c2", snapshot_as_volume_chain=1)
+        for layout in "cluster_size=512", "cluster_size=1M,extended_l2=on":
+            volume, states = self.d.alloc("aa", format="qcow2"), {}
+            path = self.d.path(volume)
+            self.qemu("qemu-img", "create", "-f", "qcow2", "-o", layout, path, "4100k")
+            for name, *changes in (("base", "write -P 1 0 3M", "write -c -P 2 3M 1M"), ("zeroed", "write -z 1056k 32k"),
+                                   ("branch", "truncate 8M", "write -P 3 4M 2M")):
+                if name == "branch":
+                    self.d.pvesm("rollback", volume, "base")
+                self.qemu("qemu-io", *(f"-c{change}" for change in changes), path)
+                self.d.pvesm("snapshot", volume, name)
+                states[name] = self.read(volume)
+            self.qemu("qemu-io", "-c", "write -P 4 2M 512", path)
+            states[None], moved = self.read(volume), self.move(volume, "c2")
+            for name, data in states.items():
+                self.same(self.read(moved, name).rstrip(b"\0"), data.rstrip(b"\0"))
+
+    def reads_only_changes(self, is_chain):
+        self.add_dirs("c1", snapshot_as_volume_chain=is_chain, preallocation="off")
+        self.add_dirs("c2", snapshot_as_volume_chain=1, preallocation="off")
         volume = self.d.alloc("c1", size="64M", format="qcow2")
         states, changes = {}, ("write -P 7 0 48M", "write -P 1 1M 4k", "write -z 2M 8M", "discard 16M 4M", "write -P 2 63M 1M", "flush")
         for i, change in enumerate(changes):
