@@ -22,6 +22,8 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
 int lvm_qcow2_size(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
 /* Makes the LV at least that large. */
 int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, STORAGED_ERR);
+/* The same, but also into the reserve of the thin disks. */
+int lvm_extend_freely(Lvm *l, const VgLv *lv, uint64_t bytes, STORAGED_ERR);
 /* Records the size of a qcow2 volume. Only a thin one can fail. */
 int lvm_note_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 

@@ -59,6 +59,18 @@ int thin_need(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *e
         return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
+int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct storaged_error *err)
+{
+        const VgLv *lv = NULL;
+        int r = find_current(l, name, &lv, err);
+
+        if (r != 0)
+                return r;
+        bytes = MAX(least, MIN(bytes, lv->bytes + l->state.free / 2));
+        r = lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
+        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+}
+
 /* Unlike thin_end(), this does not trust the reference counts: it compares them with all tables. */
 static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {

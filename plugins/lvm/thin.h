@@ -23,6 +23,8 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
 int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
 /* Extends it to `bytes`, or to its limit, without touching the reserve. Does nothing if it is not thin. */
 int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+/* The same for room that will come back: it may take the reserve, and makes do with `least` in a full group. */
+int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, STORAGED_ERR);
 /*
  * Reduces it to the end of its image plus `spare`. The caller makes sure that nobody writes to it. Does nothing if it
  * is not thin; -EIO if the image is damaged.

@@ -197,19 +197,23 @@ static int check_size(Lvm *l, const VgLv *lv, bool is_qcow2, uint64_t bytes, str
         return space_may_promise(l, lv->name, bytes > now ? bytes - now : 0, err);
 }
 
-int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
+int lvm_extend_freely(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
 {
         int r;
 
         if (lv->bytes >= bytes)
                 return 0;
-        r = thin_spare_reserve(l, lv->name, bytes - lv->bytes, err);
-        if (r < 0)
-                return r;
         r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y -L %llub %s/%s", (unsigned long long) bytes, l->vg,
                     lv->name);
         vg_forget(&l->state);
         return r;
+}
+
+int lvm_extend(Lvm *l, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
+{
+        if (lv->bytes >= bytes)
+                return 0;
+        return thin_spare_reserve(l, lv->name, bytes - lv->bytes, err) ?: lvm_extend_freely(l, lv, bytes, err);
 }
 
 int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *err)

@@ -62,13 +62,23 @@ static int run_commit(const Merge *m, const char *child, struct storaged_error *
         return r ?: layer_copy(l, argv, "merge", child, err);
 }
 
-static int make_room(Lvm *l, const char *name, uint64_t more, struct storaged_error *err)
+/*
+ * For `data` bytes, and if possible some `spare`. Removing snapshots is a way out of a full group, so a merge that
+ * returns its room may use the reserve. One with several branches needs more space for good.
+ */
+static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t spare, struct storaged_error *err)
 {
+        Lvm *l = m->l;
+        const char *user = NULL;
         uint64_t end = 0;
+        int r;
 
         if (!layer_is_thin(l, name))
                 return 0;
-        return thin_end(l, name, &end, err) ?: thin_need(l, name, end + more, err) ?: lvm_fault(l, "merge.extended", err);
+        r = thin_end(l, name, &end, err) ?: thin_need(l, name, end + data + spare, err);
+        if (r == -ENOSPC && links_users(m->all, m->snapshot->lv, m->vol->name, &user) == 1)
+                r = thin_borrow(l, name, end + data, end + data + spare, err);
+        return r ?: lvm_fault(l, "merge.extended", err);
 }
 
 static bool can_grow(const Lvm *l, const char *name)
@@ -85,7 +95,7 @@ static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const 
         uint64_t more = space_used_now(m->l, target == child ? m->snapshot->lv : child);
 
         for (;; more = MAX(2 * more, m->l->thin_step)) {
-                int r = make_room(m->l, target, more, err);
+                int r = make_room(m, target, more, 0, err);
 
                 if (r < 0)
                         return r;
@@ -129,7 +139,7 @@ static int commit(const Merge *m, const char *child, struct storaged_error *err)
         r = r ?: layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err);
         r = r ?: copy_with_room(m, run_commit, child, m->snapshot->lv, err);
         if (r == 0 && layer_has_bitmaps(m->l, child)) /* without room they end, and the merge goes on */
-                (void) make_room(m->l, m->snapshot->lv, MAX(m->l->thin_step, BITMAPS_ROOM), NULL);
+                (void) make_room(m, m->snapshot->lv, 0, MAX(m->l->thin_step, BITMAPS_ROOM), NULL);
         r = r ?: layer_copy_bitmaps(m->l, child, m->snapshot->lv, err);
         r = r ?: replace_layer(m->l, m->vol, child, m->snapshot->lv, err);
         if (r == 0)
@@ -231,13 +241,13 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
 
         if (!commits && links_of(m->all, m->snapshot->on)) {
                 r = above ? layer_change(l, child, err, "--addtag " LOOSE_TAG) : 0;
-                return r ?: make_room(l, child, space_used_now(l, lv) + more, err);
+                return r ?: make_room(m, child, space_used_now(l, lv), more, err);
         }
         if (above && above->is_deleting)
                 return links_need_content(l, m->vol, above, err);
         r = allow_size_of(m, child, err);
         /* The tables of the guest's layer may be in QEMU's cache. */
-        r = r ?: make_room(l, lv, (above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes) + more, err);
+        r = r ?: make_room(m, lv, above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes, more, err);
         return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 

@@ -155,6 +155,15 @@ class Stopped(RoomCase):
         self.sh("pvesm alloc ibm 997 vm-997-next 4M; pvesm free ibm:vm-997-next")
         self.assertEqual(self.sh(left), "0")
 
+    def test_a_snapshot_is_removed_with_nothing_left_but_the_reserve(self):
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 1G")
+        self.io(self.thin, "write -P 1 0 20M")
+        self.sh(f"pvesm snapshot add {self.thin} first")
+        self.io(self.thin, "write -P 2 16M 10M")
+        self.leave_free(self.STEP)
+        self.sh(f"pvesm snapshot remove {self.thin} first")
+        self.io(self.thin, "read -P 1 0 16M", "read -P 2 16M 10M")
+
     def test_a_group_that_fills_up_keeps_nothing_of_the_copy(self):
         volume = self.raw(100)
         self.leave_free(80)
