@@ -15,10 +15,10 @@ static void print_member(const char *label, json_object *o, const char *key)
 
 static const char *cell_loses(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
-        (void) buf;
-        if (json_get(row, "loses_snapshots"))
-                return json_get(row, "loses_nodes") ? "snapshots, nodes" : "snapshots";
-        return json_get(row, "loses_nodes") ? "nodes" : "-";
+        (void) snprintf(buf, OUTPUT_CELL_SIZE, "%s%s%s", json_get(row, "loses_snapshots") ? ", snapshots" : "",
+                        json_get(row, "loses_nodes") ? ", nodes" : "",
+                        json_get(row, "loses_backups") ? ", backups" : "");
+        return buf[0] ? buf + strlen(", ") : "-";
 }
 
 static void show_plan(Cli *c, json_object *plan)

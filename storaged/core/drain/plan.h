@@ -54,8 +54,9 @@ typedef struct DrainOffer {
         } snapshots;
         enum { LINK_NONE, LINK_KEPT, LINK_FLATTENED } link;
         /* These are not in a node's answer. */
-        char *mover;      /* the node that has answered */
-        bool is_shared;   /* all nodes draw on the same space */
+        char *mover;    /* the node that has answered */
+        bool is_shared; /* all nodes draw on the same space */
+        bool loses_backups;
         bool loses_nodes; /* fewer nodes can use the volume there */
 } DrainOffer;
 
@@ -64,7 +65,7 @@ typedef VEC(DrainOffer) DrainOffers;
 typedef struct DrainMove {
         DrainVolume volume;
         char *target, *format, *method;
-        bool loses_snapshots, loses_nodes;
+        bool loses_snapshots, loses_nodes, loses_backups;
         /* These are not in the API's answer. */
         uint64_t needed; /* on the target */
         enum { DRAIN_MOVE_WAITING, DRAIN_MOVE_RUNNING, DRAIN_MOVE_DONE, DRAIN_MOVE_FAILED } state;

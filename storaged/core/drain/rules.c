@@ -96,6 +96,7 @@ static int add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
                            .method = TAKE(o->method),
                            .loses_snapshots = o->snapshots.fate == SNAPSHOTS_LOST,
                            .loses_nodes = o->loses_nodes,
+                           .loses_backups = o->loses_backups,
                            .needed = o->needed };
         *v = (DrainVolume) { 0 };
         return drain_set_text(&m->volume.node, o->mover);

@@ -52,6 +52,7 @@ const JsonField plan_fields[] = {
         JSON_UINT(MovePlan, needed, "needed", JSON_ALWAYS),
         JSON_UINT(MovePlan, avail, "avail", JSON_ALWAYS),
         JSON_STRUCT(MovePlan, snapshots, "snapshots", snapshot_fields),
+        JSON_BOOL(MovePlan, loses_backups, "loses_backups"),
         { 0 },
 };
 

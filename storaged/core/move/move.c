@@ -158,10 +158,9 @@ static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                 warn_of_settings(j, d->from);
         if (r >= 0 && d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
-        if (r >= 0 && d->source.use.guest.owner == GUEST_LIBVIRT && str_eq(d->source.stat.format, "qcow2") &&
-            str_eq(d->plan.format, "raw"))
+        if (r >= 0 && d->plan.loses_backups)
                 job_log(j,
-                        "warning: a raw disk has no dirty bitmaps, and tools for incremental backups may skip it: "
+                        "warning: tools for incremental backups may skip a disk that is not a qcow2 file: "
                         "check the next backup of guest %s",
                         d->source.use.guest.id);
         if (r >= 0 && source_needs_lease(&d->source))

@@ -467,6 +467,15 @@ static bool check_rights(Plan *p)
                refuse(p, OBSTACLE_FORBIDDEN, "ask an administrator for this privilege", "%s", p->target->forbidden);
 }
 
+/* A raw disk has no dirty bitmaps, and virtnbdbackup 1.9 reads only files. It skips the others without an error. */
+static bool loses_backups(const Plan *p)
+{
+        if (p->use->guest.owner != GUEST_LIBVIRT || !p->format || !str_eq(p->old_format, "qcow2"))
+                return false;
+        return !str_eq(p->format, "qcow2") ||
+               (p->from->type->naming == STORAGED_NAMING_FILE && p->to->type->naming != STORAGED_NAMING_FILE);
+}
+
 static void decide(Plan *p)
 {
         if (!check_mark(p) || !check_link(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) ||
@@ -521,6 +530,7 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
                                   : p.loss || !p.format ? SNAPSHOTS_LOST
                                                         : SNAPSHOTS_MOVED,
                 .snapshots.is_referenced = p.loss && source->is_in_guest_snapshot,
+                .loses_backups = loses_backups(&p),
                 .size = source->stat.size,
                 .needed = p.needed,
                 .thin_step = p.thin_step,

@@ -54,6 +54,7 @@ typedef struct MovePlan {
         char *stream; /* the format of a stream that carries it as it is; NULL: it is copied by blocks */
         enum clone_fate clone;
         SnapshotPlan snapshots;
+        bool loses_backups; /* the tools that back its guest up may skip it there */
         uint64_t size, needed, avail;
 
         /* in memory */

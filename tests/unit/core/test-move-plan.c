@@ -123,6 +123,18 @@ static const char *text(json_object *row, const char *key)
         return json_get_string(row, key) ?: "";
 }
 
+static void backup_tools_may_skip_what_is_no_qcow2_file(void **state)
+{
+        static const char disk[] =
+                "'row':{'format':'qcow2','size':1048576},'use':{'id':'web','type':'qemu','owner':'libvirt'}";
+
+        (void) state;
+        assert_null(json_get(plan("files", disk), "loses_backups"));
+        assert_non_null(json_get(plan("thick", disk), "loses_backups"));
+        assert_non_null(json_get(plan("thin", disk), "loses_backups"));
+        assert_null(json_get(plan("thick", "'row':{'format':'qcow2','size':1048576}"), "loses_backups"));
+}
+
 static void each_obstacle_has_its_code_and_a_remedy(void **state)
 {
         static const struct {
@@ -342,6 +354,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(first_obstacle_of_the_target_is_reported, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(each_obstacle_has_its_code_and_a_remedy, setup, play_teardown),
+                cmocka_unit_test_setup_teardown(backup_tools_may_skip_what_is_no_qcow2_file, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(format_stays_where_the_target_has_it, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(snapshots_are_lost_only_on_request, setup, play_teardown),
                 cmocka_unit_test_setup_teardown(thick_targets_need_the_whole_size_of_each_snapshot, setup,

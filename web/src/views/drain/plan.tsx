@@ -14,7 +14,8 @@ type Move = Schema<'DrainMove'>;
 const nameOf = ({ volid = '' }: { volid?: string }) => volid.replace(/.*[:/]/, '');
 
 function Losses({ move }: { move: Move }) {
-  const losses = (['loses_snapshots', 'loses_nodes'] as const).filter((loss) => move[loss]);
+  const kinds = ['loses_snapshots', 'loses_nodes', 'loses_backups'] as const;
+  const losses = kinds.filter((loss) => move[loss]);
   if (losses.length === 0) return <span className="dim">{t('nothing')}</span>;
   return losses.map((loss) => (
     <StateText key={loss} state="warning">

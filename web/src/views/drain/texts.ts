@@ -59,6 +59,12 @@ export const t = catalogue({
   loses: ['Loses', 'Verliert', '将失去', 'Втрачає'],
   nothing: ['nothing', 'nichts', '无', 'нічого'],
   loses_snapshots: ['its snapshots', 'seine Snapshots', '其快照', 'свої знімки'],
+  loses_backups: [
+    'support by some backup tools',
+    'die Unterstützung mancher Backup-Werkzeuge',
+    '部分备份工具的支持',
+    'підтримку деяких засобів резервного копіювання',
+  ],
   loses_nodes: [
     'access from some nodes',
     'den Zugriff mancher Knoten',
