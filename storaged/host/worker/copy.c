@@ -147,7 +147,7 @@ static int find_hole_end(const Pass *p, Disk *d, DiskRun *run, uint64_t offset, 
         int r = 0;
 
         if (offset < d->size && offset >= run->end) {
-                *run = (DiskRun) { .end = d->size };
+                *run = (DiskRun) { .end = offset < p->change_end ? MIN(p->change_end, d->size) : d->size };
                 r = d->ops->find_run ? d->ops->find_run(d, offset, run) : 0;
         }
         *ret = offset >= d->size || (run->is_hole && run->end >= d->size) ? UINT64_MAX
@@ -219,7 +219,8 @@ static int cut_piece(Pass *p, Piece *k)
                 return 0;
         }
         r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
-        if (r >= 0)
+        /* For data that is known to be new, that question would only read the tables of all the target's layers. */
+        if (r >= 0 && (hole_end > at || at >= p->change_end))
                 r = find_target_zeroes(p, at, &zeroes_end);
         if (r < 0)
                 return r;
@@ -358,6 +359,22 @@ static int write_range(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64
         return make_room(e, d, n) ?: d->ops->write(d, data, n, offset);
 }
 
+/* In runs of zeroes and of data, so that the zeroes take no space. */
+static int write_sparsely(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64_t offset)
+{
+        size_t grain = e->copy->grain;
+        int r = 0;
+
+        for (size_t at = 0, end; r >= 0 && at < n; at = end) {
+                bool is_zero = bytes_are_zero(data + at, MIN(grain, n - at));
+
+                for (end = at; end < n && bytes_are_zero(data + end, MIN(grain, n - end)) == is_zero;)
+                        end = MIN(end + grain, n);
+                r = write_range(e, d, data + at, end - at, offset + at);
+        }
+        return r;
+}
+
 static int wait_for_turn(Thread *t)
 {
         Engine *e = t->pass->engine;
@@ -388,7 +405,8 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
                 for (end = at; end < part && grain_differs(t, k, MIN(grain, part - end), end);)
                         end = MIN(end + grain, part);
                 if (end > at)
-                        r = write_range(e, d, t->data + at, end - at, offset + at);
+                        r = (e->copy->changed ? write_sparsely : write_range)(e, d, t->data + at, end - at,
+                                                                              offset + at);
         }
         return fail(e, r, d, true, offset);
 }

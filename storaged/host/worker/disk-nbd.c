@@ -68,7 +68,7 @@ static int on_extents(void *userdata, const char *context, uint64_t offset, uint
 
 static int image_find_run(Disk *d, uint64_t offset, DiskRun *run)
 {
-        (void) nbd.block_status(get_handle(d, offset), MIN(d->size - offset, EXTENT_MAX), offset,
+        (void) nbd.block_status(get_handle(d, offset), MIN(run->end - offset, EXTENT_MAX), offset,
                                 (nbd_extent_callback) { .callback = on_extents, .user_data = run },
                                 LIBNBD_CMD_FLAG_REQ_ONE);
         return 0;
@@ -155,7 +155,7 @@ static int on_depths(void *userdata, const char *context, uint64_t offset, uint3
         (void) context, (void) error;
         for (size_t i = 0; i + 1 < n && offset == m->done && offset < m->size; i += 2) {
                 m->done = MIN(offset + entries[i], m->size);
-                if (entries[i + 1] < 2)
+                if (entries[i + 1] == 1)
                         mark_range(m, offset, m->done);
                 offset = m->done;
         }

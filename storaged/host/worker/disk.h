@@ -33,7 +33,7 @@ typedef struct DiskOps {
         /* If it fails, the zeroes are written. */
         int (*zero)(Disk *d, size_t n, uint64_t offset);
         int (*flush)(Disk *d);
-        /* Leaves *run as it is if it can't tell. */
+        /* Leaves *run as it is if it can't tell. It need not look beyond run->end. */
         int (*find_run)(Disk *d, uint64_t offset, DiskRun *run);
         /* Takes the range, and what came before it, out of the page cache. */
         int (*evict)(Disk *d, uint64_t n, uint64_t offset, bool is_written);
@@ -108,7 +108,7 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
 /* The socket by which one more process can read an open image. False: it has none. */
 bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
 /*
- * A bit for each `block` of an image, set unless all of it shows through from a backing file. The caller frees it.
+ * A bit for each `block` of an image, set if its top layer has any of it. The caller frees it.
  * NULL: that is not known.
  */
 uint8_t *disk_map_top_layer(const Disk *d, size_t block);

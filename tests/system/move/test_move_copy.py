@@ -112,7 +112,7 @@ class Stopped(Case):
         before = count_read()
         moved = self.move(volume, "c2")
         wait_until(lambda: count_read() - before >= 48 * MiB, "the workers' reads are counted")
-        self.assertLess(count_read() - before, 4 * 48 * MiB, "twice the data, and the images' tables")
+        self.assertLess(count_read() - before, 2.5 * 48 * MiB, "twice the data, and the images' tables")
         self.assertEqual({name: hashlib.sha1(self.read(moved, name)).digest() for name in states}, states)
 
     def test_a_layer_that_was_shrunk_hides_what_lay_behind_its_end(self):
