@@ -30,7 +30,7 @@
 #define RETRY_FIRST_USEC (50 * USEC_PER_MSEC)
 #define RETRY_MAX_USEC (500 * USEC_PER_MSEC)
 #define RENEWALS_PER_LIFE 4u
-#define NEW_USEC (250 * USEC_PER_MSEC)
+#define NEW_USEC USEC_PER_SEC
 #define HAND_OVERS_MAX 16
 #define PAUSE_USEC (20 * USEC_PER_MSEC) /* then other nodes get their turn */
 

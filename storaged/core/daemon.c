@@ -68,6 +68,7 @@
 #include "core/nodes/https-cert.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
+#include "core/nodes/running.h"
 #include "core/nodes/stream.h"
 #include "core/pve/claim.h"
 #include "core/pve/loan.h"
@@ -137,6 +138,7 @@ static const Duty *const duties[] = {
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
         &ceph_login_duty,       /* core/guest/ceph-login.c */
+        &running_records_duty,  /* core/nodes/running.c */
         &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,      /* core/guest/definitions.c */
         &publish_running_duty,  /* core/guest/publish-running.c */

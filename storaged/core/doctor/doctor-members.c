@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's membership, and of what former members have left behind. */
 #include "cluster/membership.h"
+#include "cluster/file-cache.h"
 #include "core/doctor/doctor.h"
 #include "core/fencing/cutoff.h"
 #include "core/members/command.h"
@@ -78,6 +79,8 @@ void check_node_name(Doctor *d)
 
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
         return fenced_load(&c->paths, ret, err);
 }
 

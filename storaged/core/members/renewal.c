@@ -14,6 +14,7 @@
 #include "base/fault.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/members/files.h"
@@ -208,6 +209,7 @@ static int has_work(const Core *c, bool is_patient)
 {
         AUTO(freep) char *dir = NULL, *next = NULL;
         AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
+        FsSeen seen = { 0 };
         int r;
 
         if (!membership_is_cluster(c->members))
@@ -218,14 +220,16 @@ static int has_work(const Core *c, bool is_patient)
                 return 0;
         r = record_directory(&c->paths, RECORD_LEAVING, &dir) ?: record_path(&c->paths, RECORD_RENEWAL, NULL, &next);
         if (r >= 0)
-                r = (is_patient ? fs_list_dir : fs_glance_dir)(dir, &leaving);
+                r = (is_patient ? fs_list_dir : file_cache_glance_dir)(dir, &leaving);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 if (is_record(leaving.items[i]) && has_left(c, leaving.items[i]))
                         return 1;
         if (r >= 0 || r == -ENOENT)
-                r = (is_patient ? fs_exists : fs_glance_exists)(next);
+                r = is_patient ? fs_look(next, &seen) : file_cache_glance(next, &seen);
+        if (r >= 0)
+                return seen.inode != 0;
         /* On a busy node a moment is too short for an answer. */
-        return r < 0 && c->has_renewal_failed ? 1 : r;
+        return c->has_renewal_failed ? 1 : r;
 }
 
 int renewal_check_done(const Core *c, struct storaged_error *err)

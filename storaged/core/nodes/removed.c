@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "base/parse.h"
+#include "cluster/file-cache.h"
 #include "core/job/record.h"
 
 void removed_deinit(RemovedNodes *list)
@@ -42,6 +43,7 @@ static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, enum 
 
 int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked(); /* only the listing comes from memory */
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = record_list_names(p, RECORD_LEAVING, &names, NULL); /* first, because a line may be moving from there */

@@ -3,7 +3,9 @@
  * booted or upgraded. */
 #include "core/nodes/running.h"
 
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "cluster/watch.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
@@ -72,12 +74,38 @@ bool running_has_name(json_object *guests, const char *volume, bool with_others)
         return false;
 }
 
+static int list_records(Core *c, void *records, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
+        return record_list(&c->paths, RECORD_RUNNING, records, err);
+}
+
+static int read_ahead(Job *j, void *data, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList records = { 0 };
+
+        (void) data;
+        if (watch_is_told(job_get_core(j)->watch))
+                (void) job_aside(j, list_records, &records, &ignored); /* else the next start reads them */
+        return job_check_stop(j, err);
+}
+
+const Duty running_records_duty = {
+        .name = "read",
+        .id = "running guests",
+        .wake_on = DUTY_ON_READY,
+        .files = DUTY_FILES("priv/storaged/running*"),
+        .run = read_ahead,
+};
+
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList records = { 0 };
 
-        (void) job_record_list(j, RECORD_RUNNING, &records, &ignored);
+        (void) job_aside(j, list_records, &records, &ignored);
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(job_get_core(j)->members, record->name);
 

@@ -4,7 +4,7 @@
  * What a node has last published: the volumes that its running guests use without a lease
  * (core/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
  */
-#include "core/job/job.h"
+#include "core/job/duty.h"
 
 /* Whether the node has let a question time out, and has not answered since. Asking it would only cost time. */
 bool running_is_late(const Core *c, const char *node);
@@ -18,3 +18,6 @@ json_object *job_running_stand_in(Job *j, const char *node, int error);
 bool running_has_name(json_object *guests, const char *volume, bool with_others);
 /* Appends the other online nodes whose records have such a guest. A record that can't be read is left out. */
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);
+
+/* Keeps the records in memory on clusterfs, so that a start does not read one for each node. */
+extern const Duty running_records_duty;
