@@ -13,8 +13,15 @@
 #include <storaged/error.h>
 #include <systemd/sd-event.h>
 
+#include "base/clock.h"
 #include "base/fence.h"
 #include "base/str.h"
+
+/* How long to wait for a lock. */
+#define LOCK_WAIT_BRIEF_USEC (10 * USEC_PER_SEC)   /* its holders only edit a file, or the caller tries again */
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)         /* its holders call a storage */
+#define LOCK_WAIT_EXPIRY_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node, which expires after 120 s */
+#define LOCK_WAIT_LONG_USEC (600 * USEC_PER_SEC)   /* a task waits for another task */
 
 typedef struct ClusterLocks ClusterLocks;
 typedef struct ClusterLock ClusterLock;

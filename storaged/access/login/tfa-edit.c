@@ -74,7 +74,7 @@ static int mark_user(Job *j, UserConfig *u, void *userid, struct storaged_error 
 static int edit_and_mark(Job *j, const char *userid, tfa_edit_fn edit, const void *data, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = job_tfa_edit(j, userid, CLUSTER_FILE_LOCK_WAIT_USEC, edit, data, err);
+        int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, data, err);
 
         /* The change is in force even without the mark, and new recovery keys must reach their user. */
         if (r >= 0)
@@ -161,7 +161,7 @@ static int update(json_object *factors, const void *data, struct storaged_error 
 
 int job_tfa_update(Job *j, const char *userid, const TfaChange *change, struct storaged_error *err)
 {
-        return job_tfa_edit(j, userid, CLUSTER_FILE_LOCK_WAIT_USEC, update, change, err);
+        return job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, update, change, err);
 }
 
 static int remove_factors(json_object *factors, const void *id, struct storaged_error *err)
@@ -192,7 +192,7 @@ static int unlock(json_object *factors, const void *data, struct storaged_error 
 
 static int edit_and_reset(Job *j, const char *userid, tfa_edit_fn edit, struct storaged_error *err)
 {
-        int r = job_tfa_edit(j, userid, CLUSTER_FILE_LOCK_WAIT_USEC, edit, NULL, err);
+        int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, NULL, err);
 
         if (r >= 0)
                 tfa_reset_attempts(job_get_core(j), userid);

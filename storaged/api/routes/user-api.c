@@ -228,7 +228,7 @@ static void add_user(Request *r)
         const JobSpec spec = { .name = "add",
                                .id = request_get(r, "userid"),
                                .lock = r->core->locks ? "storaged-new-user" : NULL,
-                               .lock_wait_usec = CLUSTER_FILE_LOCK_WAIT_USEC,
+                               .lock_wait_usec = LOCK_WAIT_BRIEF_USEC,
                                .run = run_add,
                                .data = r };
 

@@ -20,7 +20,7 @@
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
 
-#define LOCK_WAIT_USEC UINT64_C(20000000)
+#define FILE_WAIT_USEC UINT64_C(20000000)
 #define GUESTS_WARNING                                                                                            \
         "guests come back as they were during the backup. If one has migrated or its disks have moved since, "    \
         "storaged can't always tell: check each guest's node and disks before it starts, or it may run twice or " \
@@ -502,7 +502,7 @@ static int restore_all(Job *j, Restore *x, bool is_real, struct storaged_error *
                     !(is_named(x, BACKUP_STORAGES) && backup_get_rule(m->name).is_of_storage))
                         continue;
                 if (is_real && m->is_regular && backup_get_lock(m->name, name))
-                        r = job_lock(j, name, false, LOCK_WAIT_USEC, &lock, err);
+                        r = job_lock(j, name, false, FILE_WAIT_USEC, &lock, err);
                 if (r >= 0)
                         r = m->is_regular ? restore_file(j, x, m, is_real ? lock ?: job_get_lock(j) : NULL, err)
                                           : note(x, m->name, RESTORE_SKIP, "it is a link or a special file", err);
@@ -643,7 +643,7 @@ void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdat
                                .has_task = !spec->is_dry_run,
                                .is_sync = true,
                                .lock = spec->is_dry_run ? NULL : "storaged-restore",
-                               .lock_wait_usec = LOCK_WAIT_USEC,
+                               .lock_wait_usec = FILE_WAIT_USEC,
                                .run = run,
                                .data = x,
                                .free_data = restore_free },

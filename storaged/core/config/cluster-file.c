@@ -293,7 +293,7 @@ int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct
 {
         if (!job_get_core(j)->locks)
                 return error_set(err, -EOPNOTSUPP, "changing %s needs a running storaged", type->name);
-        return job_lock(j, type->lock, false, CLUSTER_FILE_LOCK_WAIT_USEC, ret, err);
+        return job_lock(j, type->lock, false, LOCK_WAIT_BRIEF_USEC, ret, err);
 }
 
 int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_len, struct storaged_error *err)

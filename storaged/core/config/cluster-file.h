@@ -8,8 +8,6 @@
 #include "core/job/duty.h"
 #include "core/job/job.h"
 
-#define CLUSTER_FILE_LOCK_WAIT_USEC UINT64_C(10000000)
-
 /* A constant for each file. Those with `parse` must be given to cluster_files_open(). */
 typedef struct ClusterFileType {
         const char *name; /* below the cluster directory: "priv/token.cfg" */

@@ -12,8 +12,6 @@
 #include "core/job/record.h"
 #include "core/storage/definition.h"
 
-#define LOCK_WAIT_USEC (130 * USEC_PER_SEC) /* the lock of a dead node expires by then */
-
 static const char *const states[] = { [DRAIN_RUNNING] = "draining", [DRAIN_STOPPED] = "stopped" };
 
 static const JsonField fields[] = {
@@ -94,7 +92,7 @@ static void unlockp(ClusterLock **lock)
 
 static int take_lock(Job *j, ClusterLock **ret, struct storaged_error *err)
 {
-        return job_lock(j, "storaged-drains", false, LOCK_WAIT_USEC, ret, err);
+        return job_lock(j, "storaged-drains", false, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
 static int replace(Job *j, const Drain *d, const char *owner, struct storaged_error *err)

@@ -20,7 +20,6 @@
 #include "core/job/record.h"
 #include "wire/config/datacenter.h"
 
-#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
 #define OPTIONS_MAX 65536
 #define LVM_KEY UINT64_C(0x1000000000000000)
 #define FIRST_GENERATION UINT64_C(0x10000)
@@ -200,7 +199,7 @@ int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
 
 int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)
 {
-        int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_USEC, &ret->lock, err);
+        int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_EXPIRY_USEC, &ret->lock, err);
 
         return r < 0 ? r : job_roster_load(j, ret, err);
 }

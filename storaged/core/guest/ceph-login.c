@@ -11,8 +11,6 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 static bool has_login(const Core *c, const StorageConfig *s)
 {
         return s && s->type && !s->broken && s->type->naming == STORAGED_NAMING_RBD &&

@@ -25,7 +25,7 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
-#define LOCK_WAIT_USEC (100 * USEC_PER_SEC)
+#define LEASES_WAIT_USEC (100 * USEC_PER_SEC)
 
 typedef struct Followed {
         char *name;
@@ -63,7 +63,7 @@ int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_e
         char name[64];
 
         (void) snprintf(name, sizeof(name), "leases-%s", g->uuid ?: "");
-        return job_lock(j, name, true, LOCK_WAIT_USEC, ret, err);
+        return job_lock(j, name, true, LEASES_WAIT_USEC, ret, err);
 }
 
 /* Changes only the lease. With a `pid`, it is tied to that process or untied from it; with 0, taken or released. */

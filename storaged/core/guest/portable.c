@@ -15,8 +15,6 @@
 #include "core/job/record.h"
 #include "wire/volname.h"
 
-#define LOCK_WAIT_USEC (120 * USEC_PER_SEC)
-
 void portable_deinit(Portable *p)
 {
         domain_deinit(&p->domain);
@@ -175,7 +173,7 @@ static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct sto
         (void) snprintf(name, sizeof(name), "ha-definition-%s", id);
         for (char *c = name; *c; c++)
                 *c = isalnum((unsigned char) *c) ? *c : '-';
-        return job_lock(j, name, true, LOCK_WAIT_USEC, ret, err);
+        return job_lock(j, name, true, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)

@@ -15,7 +15,6 @@
 #include "wire/config/guestconf.h"
 #include "wire/json-rows.h"
 
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 #define LOCK_RETRY_USEC (50 * USEC_PER_MSEC)
 
 typedef struct Edit {
@@ -115,7 +114,7 @@ int job_guest_lock(Job *j, const Guest *g, int *ret_fd, struct storaged_error *e
 {
         const char *root = job_get_core(j)->paths.root;
         unsigned vmid = (unsigned) g->vmid;
-        uint64_t deadline = now_usec() + LOCK_WAIT_USEC;
+        uint64_t deadline = now_usec() + LOCK_WAIT_BRIEF_USEC;
         AUTO(freep) char *path = NULL;
         AUTO(closep) int fd = -EBADF;
         int r = g->is_container ? str_printf(&path, "%s/run/lock/lxc/pve-config-%u.lock", root, vmid)
@@ -163,7 +162,7 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
                         return error_set(err, -ENOMEM, "out of memory");
         }
         /* libvirt only replaces whole definitions: two moves would undo each other's change. */
-        r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_USEC, &lock, err);
+        r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err);
         if (r >= 0)
                 r = job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err);
         /* Otherwise a failover would start the guest from the old volume. */

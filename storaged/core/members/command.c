@@ -11,7 +11,6 @@
 #include "wire/json.h"
 
 #define LOCK_NAME "pvecm"
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 
 typedef struct Call {
         const MemberCommand *command;
@@ -30,7 +29,7 @@ static int call_run(Job *j, void *data, json_object **ret, struct storaged_error
 {
         const Call *call = data;
         ClusterLock *lock = NULL;
-        int r = call->command->is_exclusive ? job_lock(j, LOCK_NAME, true, LOCK_WAIT_USEC, &lock, err) : 0;
+        int r = call->command->is_exclusive ? job_lock(j, LOCK_NAME, true, LOCK_WAIT_BRIEF_USEC, &lock, err) : 0;
 
         if (r >= 0)
                 r = call->command->run(j, call->args, ret, err);
@@ -50,7 +49,7 @@ void member_begin(Core *c, const MemberCommand *command, json_object *args, cons
                          .is_sync = command->is_sync,
                          .user = user,
                          .lock = command->lock,
-                         .lock_wait_usec = LOCK_WAIT_USEC,
+                         .lock_wait_usec = LOCK_WAIT_BRIEF_USEC,
                          .run = call_run,
                          .free_data = call_free };
         int r = call && args ? 0 : error_oom(&err);

@@ -21,8 +21,7 @@
 #include "core/members/runtime.h"
 #include "wire/json-rows.h"
 
-#define LOCK_NAME "file-corosync_conf"      /* as in Proxmox VE */
-#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
+#define LOCK_NAME "file-corosync_conf" /* as in Proxmox VE */
 #define CONFIRM_S 30
 #define RELOAD_AGAIN_USEC (4 * USEC_PER_SEC)
 #define FILE_CANDIDATE "/run/storaged/corosync.conf.new"
@@ -191,7 +190,7 @@ int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error
 {
         AUTO_JSON *conf = NULL;
         ClusterLock *lock = NULL;
-        int r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
+        int r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
 
         if (r >= 0)
                 r = job_conf_read(j, &conf, err);

@@ -17,8 +17,7 @@
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 
-#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
-#define OVERLAP_USEC (USEC_PER_SEC / 2)     /* for other nodes' caches, and for handshakes in progress */
+#define OVERLAP_USEC (USEC_PER_SEC / 2) /* for other nodes' caches, and for handshakes in progress */
 #define IN_USE_S 90
 
 typedef int (*certs_fn)(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
@@ -62,7 +61,7 @@ static int change(Job *j, certs_fn fn, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         ClusterLock *lock = NULL;
-        int r = job_lock(j, CERTS_LOCK, false, LOCK_WAIT_USEC, &lock, err);
+        int r = job_lock(j, CERTS_LOCK, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
 
         if (r >= 0)
                 r = change_locked(j, fn, lock, err);
@@ -116,7 +115,7 @@ static int replace_key(Job *j, struct storaged_error *err)
 int job_node_key_renew(Job *j, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;
-        int r = job_lock(j, "node-key", true, LOCK_WAIT_USEC, &lock, err);
+        int r = job_lock(j, "node-key", true, LOCK_WAIT_EXPIRY_USEC, &lock, err);
 
         if (r >= 0)
                 r = replace_key(j, err);
@@ -128,7 +127,7 @@ int job_node_key_renew(Job *j, struct storaged_error *err)
 int job_ticket_key_revoke(Job *j, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;
-        int r = job_lock(j, "storaged-ticket-keys", false, LOCK_WAIT_USEC, &lock, err);
+        int r = job_lock(j, "storaged-ticket-keys", false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
 
         if (r >= 0)
                 r = job_record_remove(j, RECORD_TICKET_KEYS, NULL, lock, err);

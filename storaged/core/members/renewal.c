@@ -24,7 +24,6 @@
 #include "core/members/runtime.h"
 #include "core/nodes/removed.h"
 
-#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* outlasts the lock of a dead node */
 #define PAUSE_USEC (3 * USEC_PER_SEC)
 #define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
 #define GONE_S 60
@@ -187,7 +186,7 @@ int job_renewal_run(Job *j, struct storaged_error *err)
         int r = job_ring_key_resume(j, &why);
 
         if (r != -ECANCELED)
-                r = renew(j, LOCK_WAIT_USEC, &why);
+                r = renew(j, LOCK_WAIT_EXPIRY_USEC, &why);
         renewal_look(job_get_core(j));
         if (r == -ECANCELED)
                 return error_set(err, r, "%s", why.text);

@@ -25,7 +25,6 @@
 #include "core/members/services.h"
 
 #define LOCK_NAME "corosync-key" /* local: held while this node passes a key on */
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 const char *ring_key_get_file(const Core *c, json_object *conf)
 {

@@ -21,7 +21,6 @@
 #include "wire/json-rows.h"
 #include "wire/message-codes.h"
 
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 #define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
 #define SUMMARY_MAX 600 /* so that the ledger fits into a file of the cluster */
 
@@ -214,7 +213,7 @@ static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_
 
         if (r <= 0)
                 return r;
-        r = job_lock(j, "storaged-alarms", false, LOCK_WAIT_USEC, &lock, err);
+        r = job_lock(j, "storaged-alarms", false, LOCK_WAIT_BRIEF_USEC, &lock, err);
         if (r >= 0)
                 r = edit_locked(j, lock, edit, data, err);
         (void) cluster_lock_release(lock);

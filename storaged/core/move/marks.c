@@ -10,8 +10,6 @@
 #include "core/volume/lock.h"
 #include "core/volume/records.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 typedef struct MarkFile {
         const char *volid;
         enum record_kind kind;

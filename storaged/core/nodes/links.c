@@ -26,7 +26,6 @@
 #include "cluster/trust.h"
 #include "core/nodes/https-cert.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
 #define RETRY_USEC (60 * USEC_PER_SEC)
 #define SETTLE_USEC (3 * USEC_PER_SEC) /* longer than the kernel caches a FUSE file system */

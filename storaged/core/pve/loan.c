@@ -20,8 +20,6 @@
 #include "core/thin/extend.h"
 #include "core/volume/volume-job.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 typedef struct Loan {
         Job *job;
         const char *volid, *volname;

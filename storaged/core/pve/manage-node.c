@@ -18,8 +18,6 @@
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 typedef struct Settle {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_shared, is_check;

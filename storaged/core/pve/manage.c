@@ -22,7 +22,6 @@
 #include "wire/volname.h"
 
 #define LOCK_NAME "storaged-managed"
-#define LOCK_WAIT_USEC (300 * USEC_PER_SEC)
 
 typedef struct Manage {
         char storage[STORAGE_ID_MAX];
@@ -229,7 +228,7 @@ void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
                          .has_task = true,
                          .user = call->user,
                          .lock = LOCK_NAME,
-                         .lock_wait_usec = LOCK_WAIT_USEC,
+                         .lock_wait_usec = LOCK_WAIT_LONG_USEC,
                          .run = manage_run,
                          .free_data = free };
         Manage *m = NULL;

@@ -76,7 +76,7 @@ void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_lock
                                .has_task = true,
                                .user = l->user,
                                .lock = is_locked ? LUN_LOCK_NAME : NULL,
-                               .lock_wait_usec = LUN_LOCK_WAIT_USEC,
+                               .lock_wait_usec = LOCK_WAIT_USEC,
                                .run = lun_job_run,
                                .data = l,
                                .free_data = lun_job_free },

@@ -27,7 +27,6 @@ extern const Duty lun_remove_duty;
 /* --- what these jobs share */
 
 #define LUN_LOCK_NAME "storaged-luns"
-#define LUN_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 typedef struct LunJob LunJob;
 typedef int (*lun_job_fn)(Job *j, LunJob *l, json_object **ret, struct storaged_error *err);

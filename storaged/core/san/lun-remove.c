@@ -549,7 +549,7 @@ void lun_remove_again(Job *j, const LunJob *scan, const char *wwid)
 
         if (lun_journal_read(job_get_core(j), wwid, &journal, &err) < 0 || !waits_for_array(journal))
                 return;
-        if (job_lock(j, LUN_LOCK_NAME, false, LUN_LOCK_WAIT_USEC, &lock, &err) < 0 || take_again(j, &l, NULL, &err) < 0)
+        if (job_lock(j, LUN_LOCK_NAME, false, LOCK_WAIT_USEC, &lock, &err) < 0 || take_again(j, &l, NULL, &err) < 0)
                 job_log(j, "WARN: %s", err.text);
         (void) cluster_lock_release(lock);
         json_object_put(l.journal);

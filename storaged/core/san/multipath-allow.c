@@ -21,7 +21,7 @@
 #include "wire/json.h"
 
 #define LOCK_NAME "file-multipath_cfg"
-#define LOCK_WAIT_USEC (20 * USEC_PER_SEC)
+#define FILE_WAIT_USEC (20 * USEC_PER_SEC)
 
 typedef struct Allow {
         char wwid[WWID_SIZE], *alias, *path;
@@ -106,7 +106,7 @@ static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
 static int change(Job *j, Allow *a, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;
-        int r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
+        int r = job_lock(j, LOCK_NAME, false, FILE_WAIT_USEC, &lock, err);
 
         if (r >= 0)
                 r = job_aside(j, edit, a, err);

@@ -374,7 +374,7 @@ static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
         spec.user = json_get_string(spec.data, "user");
         spec.has_task = true;
         spec.lock = VG_LOCK_NAME;
-        spec.lock_wait_usec = VG_LOCK_WAIT_USEC;
+        spec.lock_wait_usec = LOCK_WAIT_LONG_USEC;
         spec.free_data = json_release;
         job_begin(c, &spec, fn, userdata);
 }

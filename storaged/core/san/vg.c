@@ -276,7 +276,7 @@ int job_lock_vg(Job *j, const char *vg, VgLocks *ret, struct storaged_error *err
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 ClusterLock *lock = NULL;
 
-                r = job_lock_storage(j, storages.items[i], VG_LOCK_WAIT_USEC, &lock, err);
+                r = job_lock_storage(j, storages.items[i], LOCK_WAIT_LONG_USEC, &lock, err);
                 if (r >= 0 && VEC_PUSH(ret, lock) < 0) {
                         (void) cluster_lock_release(lock);
                         r = error_set(err, -ENOMEM, "out of memory");
@@ -612,7 +612,7 @@ void vg_call(Core *c, const VgCall *call, reply_fn fn, void *userdata)
                          .has_task = true,
                          .user = call->user,
                          .lock = VG_LOCK_NAME,
-                         .lock_wait_usec = VG_LOCK_WAIT_USEC,
+                         .lock_wait_usec = LOCK_WAIT_LONG_USEC,
                          .run = vg_run,
                          .free_data = vg_free };
 

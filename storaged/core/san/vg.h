@@ -10,7 +10,6 @@
 
 /* One for all groups: LVM has no lock that guards the creation of the first sanlock group and its global lock. */
 #define VG_LOCK_NAME "storaged-vgs"
-#define VG_LOCK_WAIT_USEC (300 * USEC_PER_SEC)
 
 enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START, VG_ACCEPT };
 

@@ -9,7 +9,6 @@
 #include "core/separate/parts.h"
 
 #define LOCK_NAME "storaged-separate"
-#define LOCK_WAIT_USEC (150 * USEC_PER_SEC) /* the lock of a node that has lost power expires after 120 s */
 
 static void request_free(void *request)
 {
@@ -109,7 +108,7 @@ static int command_run(Job *j, void *data, json_object **ret, struct storaged_er
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata)
 {
         const JobSpec spec = {
-                .has_task = true, .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_USEC, .run = command_run
+                .has_task = true, .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_EXPIRY_USEC, .run = command_run
         };
         struct storaged_error err = STORAGED_ERROR_INIT;
 

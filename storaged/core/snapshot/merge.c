@@ -15,7 +15,6 @@
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
 #define POLL_MAX_USEC (500 * USEC_PER_MSEC)
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
 typedef struct Commit {
         Job *job;

@@ -13,8 +13,6 @@
 #include "core/volume/lock.h"
 #include "core/volume/records.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 /* A volume that a move has marked can't be activated anyway. */
 static int store_mark(Job *j, const Mark *m, struct storaged_error *err)
 {

@@ -33,7 +33,6 @@
 #include "wire/json-rows.h"
 
 #define LOCK_NAME "file-storage_cfg"
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
 #define ANNOUNCED_WAIT_USEC (180 * USEC_PER_SEC) /* longer than the lock of a program that has died */
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
@@ -610,7 +609,7 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
 /* --- the beginning */
 
 static const JobSpec locked_edit = {
-        .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_USEC, .run = edit_run, .free_data = edit_free
+        .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_BRIEF_USEC, .run = edit_run, .free_data = edit_free
 };
 
 static void edit_begin(Core *c, JobSpec spec, enum edit_kind kind, const DefinitionChange *change, reply_fn fn,

@@ -24,7 +24,6 @@
 
 #define ACTION_GROW "thin-grow"
 #define TIMEOUT_USEC (300 * USEC_PER_SEC)
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 #define LOCK_WAIT_SHORT_USEC (5 * USEC_PER_SEC) /* other disks, which need no lock, are waiting behind this one */
 
 static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)

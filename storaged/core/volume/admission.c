@@ -15,8 +15,6 @@
 #include "core/storage/twins.h"
 #include "core/volume/unleased.h"
 
-#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
-
 static bool has_files(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);

@@ -8,8 +8,6 @@
 #include "core/volume/state.h"
 #include "wire/volname.h"
 
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
-
 int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -38,7 +36,7 @@ int job_lapse_drop(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
-        int r = job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_USEC, &lock, err)
+        int r = job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_BRIEF_USEC, &lock, err)
                         ?: job_read_lease(j, volid, &v, err);
 
         if (r < 0 || !v->lease.is_followed || v->lease.pid > 0 || ticket_is_for(&v->ticket, &v->lease) ||

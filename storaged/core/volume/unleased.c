@@ -17,8 +17,6 @@
 #include "core/volume/shared-disk.h"
 #include "wire/json-rows.h"
 
-#define LOCK_WAIT_USEC (10 * USEC_PER_SEC)
-
 bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
@@ -273,7 +271,7 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
         }
         if (r < 0 || !is_any_active)
                 return r;
-        r = job_lock_storage(j, s->id, LOCK_WAIT_USEC, &a->lock, err);
+        r = job_lock_storage(j, s->id, LOCK_WAIT_BRIEF_USEC, &a->lock, err);
         if (r >= 0)
                 r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->second,
                                          err);

@@ -9,8 +9,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define LOCK_WAIT_USEC (600 * USEC_PER_SEC)
-
 /* Takes the lock back. It may outlive its request. */
 struct Relock {
         VolumeJob *request; /* NULL: it has ended */
@@ -22,7 +20,7 @@ static int relock(Job *j, void *data, json_object **ret, struct storaged_error *
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *now = NULL;
         const Relock *k = data;
-        int r = job_lock_volume(j, k->volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err)
+        int r = job_lock_volume(j, k->volid, LOCK_VOLUME, LOCK_WAIT_LONG_USEC, &lock, err)
                         ?: job_read_records(j, k->volid, &now, err);
         VolumeJob *v = k->request;
 

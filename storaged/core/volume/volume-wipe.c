@@ -14,7 +14,6 @@
 #include "wire/json.h"
 
 #define REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
-#define LOCK_WAIT_USEC (600 * USEC_PER_SEC) /* no user waits for it */
 
 /* `volumes` may be NULL. */
 static int run(VolumeJob *j, const char *action, const char *volumes, uint64_t timeout_usec, worker_done_fn done,
@@ -67,7 +66,7 @@ static int lock_again(Job *job, void *request, json_object **ret, struct storage
         VolumeJob *j = request;
 
         (void) ret;
-        return job_lock_volume(job, j->storage, LOCK_STORAGE, LOCK_WAIT_USEC, &j->lock, err);
+        return job_lock_volume(job, j->storage, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &j->lock, err);
 }
 
 /* body: the names as a JSON string, separated by commas. */
