@@ -62,8 +62,7 @@ typedef struct CoreEvents {
         int (*defining)(Job *j, Defining *d, struct storaged_error *err);
         void (*defined)(Job *j, Defining *d, bool is_written);
         /* These are only for monitoring, and may be NULL. */
-        void (*status_known)(Core *c, const char *storage); /* after each refresh, and when the state changes */
-        void (*volume_changed)(Core *c, const char *storage, const char *action, const char *volname);
+        void (*status_known)(Core *c, const char *storage);    /* after each refresh, and when the state changes */
         void (*luns_changed)(Core *c, json_object *inventory); /* a new inventory; NULL: the last one is outdated */
 } CoreEvents;
 

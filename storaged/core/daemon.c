@@ -492,11 +492,6 @@ static void on_status_known(Core *c, const char *storage)
         duties_notify(c, &(DutyEvent) { DUTY_ON_STATUS, .storage = storage });
 }
 
-static void on_volume_changed(Core *c, const char *storage, const char *action, const char *volname)
-{
-        duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = storage, .action = action, .volname = volname });
-}
-
 static void on_luns_changed(Core *c, json_object *inventory)
 {
         duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
@@ -541,7 +536,6 @@ static const CoreEvents events = {
         .members_changed = on_members_changed,
         .repair_offered = ceph_auto_repair,
         .status_known = on_status_known,
-        .volume_changed = on_volume_changed,
         .defining = on_defining,
         .defined = on_defined,
         .luns_changed = on_luns_changed,

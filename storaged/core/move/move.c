@@ -4,6 +4,7 @@
  * together, and every other volume alone; templates go first, so that their clones can stay linked.
  */
 #include "core/move/parts.h"
+#include "core/job/duty.h"
 #include "core/storage/action.h"
 
 #include "base/fault.h"
@@ -201,8 +202,8 @@ static int judge(Job *j, const Move *m, int result, struct storaged_error *err)
                 if (d->live != SIDE_TO || !d->to)
                         return result < 0 ? result
                                           : error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
-                if (c->events->volume_changed)
-                        c->events->volume_changed(c, m->storage, "move", strchr(d->to, ':') + 1);
+                duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = m->storage, .action = "move",
+                                                .volname = strchr(d->to, ':') + 1 });
         }
         return 0;
 }

@@ -14,6 +14,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/control.h"
 #include "core/guest/switch.h"
+#include "core/job/duty.h"
 #include "core/pve/claim-parts.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
@@ -94,8 +95,9 @@ static int act(Loan *l, const char *name, const char *paused_at, json_object **r
         int r = job_thin_act(l->job, &call, &action, l->lock, ret, l->err);
 
         storage_touch(c, l->storage);
-        if (r >= 0 && c->events->volume_changed) /* the watcher has to learn the new size */
-                c->events->volume_changed(c, l->storage, "resize", l->volname);
+        if (r >= 0) /* the watcher has to learn the new size */
+                duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = l->storage, .action = "resize",
+                                                .volname = l->volname });
         return r;
 }
 

@@ -16,6 +16,7 @@
 #include "core/config/foreign.h"
 #include "core/config/guest-files.h"
 #include "core/config/traits.h"
+#include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/node-call.h"
@@ -328,9 +329,8 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
         if (!json_get_string(answer, "volume"))
                 return error_set(err, -EPROTO, "storage '%s': its worker did not name the new volume",
                                  copy->target_storage);
-        if (job_get_core(j)->events->volume_changed)
-                job_get_core(j)->events->volume_changed(job_get_core(j), copy->target_storage, "copy",
-                                                        json_get_string(answer, "volume"));
+        duties_notify(job_get_core(j), &(DutyEvent) { DUTY_ON_VOLUME, .storage = copy->target_storage, .action = "copy",
+                                                      .volname = json_get_string(answer, "volume") });
         r = str_printf(&copy->volid, "%s:%s", copy->target_storage, json_get_string(answer, "volume"));
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }

@@ -68,10 +68,9 @@ static void job_answer(VolumeJob *j, const Reply *reply, const struct storaged_e
 /* `result`: the id of a new volume, if the operation makes one. */
 static void job_report(const VolumeJob *j, json_object *result)
 {
-        const CoreEvents *events = j->core->events;
         bool has_new = volume_op_has(j->op, OP_GIVES_VOLUME) && result;
 
-        if (!events || !events->volume_changed || !(volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
+        if (!(volume_op_has(j->op, OP_LOCKED) || volume_op_has(j->op, OP_USAGE)))
                 return;
         if (volume_op_has(j->op, OP_DRY_RUN))
                 return;
@@ -80,8 +79,9 @@ static void job_report(const VolumeJob *j, json_object *result)
                               &(DutyEvent) { DUTY_ON_VOLUME, .storage = j->storage, .action = j->op->name,
                                              .volname = j->volname, .snapshot = json_get_string(j->args, "snapshot") });
         if (has_new)
-                events->volume_changed(j->core, j->storage, j->op->name,
-                                       json_object_get_string(result) + strlen(j->storage) + 1);
+                duties_notify(j->core,
+                              &(DutyEvent) { DUTY_ON_VOLUME, .storage = j->storage, .action = j->op->name,
+                                             .volname = json_object_get_string(result) + strlen(j->storage) + 1 });
 }
 
 void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_error *err)
