@@ -484,8 +484,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE |
-                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_LOOSE_FILES | STORAGED_TRAIT_MOUNTED |
+                 STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
         .location = "{path}",
         .source = "fs-name subdir monhost",
         .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",

@@ -244,8 +244,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_SECTOR_SIZES |
-                 STORAGED_TRAIT_HOST_STREAMS,
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_LOOSE_FILES | STORAGED_TRAIT_MOUNTED |
+                 STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_HOST_STREAMS,
         .location = "{path}",
         .source = "share subdir server",
         .revoke_remedy = "deny all addresses of that node access to the share on the server",

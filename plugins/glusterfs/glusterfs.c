@@ -301,8 +301,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_SECTOR_SIZES |
-                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
+        .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_LOOSE_FILES | STORAGED_TRAIT_MOUNTED |
+                 STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
         .location = "{path}",
         .qemu_location = "gluster:{volume}",
         .qemu_protocol = "gluster",

@@ -223,7 +223,8 @@ static bool is_snapshot_file(const char *volid)
 {
         const char *name = volid_get_file_name(volid), *rest = str_skip(name, "snap-") ?: "";
 
-        return (strstr(rest, "-vm-") || str_skip(name, "snap_vm-")) && str_ends_with(name, ".qcow2");
+        return !volid_is_loose(volid) && (strstr(rest, "-vm-") || str_skip(name, "snap_vm-")) &&
+               str_ends_with(name, ".qcow2");
 }
 
 bool need_is_snapshot_as_drive(const Need *n)
@@ -304,7 +305,7 @@ bool volid_is_overlay(const char *volid)
 {
         const char *suffix = strchr(volid, '/') ? strrchr(volid_get_file_name(volid), '.') : NULL;
 
-        return suffix && !format_from_string(suffix + 1);
+        return volid_is_loose(volid) || (suffix && !format_from_string(suffix + 1));
 }
 
 bool need_may_be_overlay(const Need *n)
@@ -327,6 +328,8 @@ static bool is_effective(const Guest *g, const Need *n)
 
 bool need_is_below_overlay(const Guest *g, const Need *n)
 {
+        if (volid_is_loose(n->volid)) /* debian.web1 may well be one of many clones of debian.qcow2 */
+                return false;
         GUEST_EACH_NEED (top, g)
                 if (top != n && (top->is_drive || top->is_written) && is_effective(g, top) &&
                     need_may_be_overlay(top) &&
@@ -368,7 +371,7 @@ enum need_lease need_get_lease(const Guest *g, const Need *n)
 
         if (!n->volid || !is_effective(g, n) || drive->is_cdrom || drive->is_shareable)
                 return NEED_LEASE_NONE;
-        if (has_leased_base(g, n))
+        if (!volid_is_loose(n->volid) && has_leased_base(g, n))
                 return NEED_LEASE_KEEP;
         if (is_in_top_layer(g, n))
                 return drive->is_readonly ? NEED_LEASE_READ : NEED_LEASE_TAKE;

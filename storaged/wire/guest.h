@@ -154,7 +154,7 @@ enum need_lease {
 };
 
 enum need_lease need_get_lease(const Guest *g, const Need *n);
-/* Whether it names a file whose extension is no image format. */
+/* Whether it names a file that is no volume: a loose one, or one whose extension is no image format. */
 bool volid_is_overlay(const char *volid);
 /* Whether it is writable and no volume, as the overlay of an external snapshot is. */
 bool need_may_be_overlay(const Need *n);

@@ -9,9 +9,8 @@
 
 /* In the order of the bits. */
 static const char *const flag_names[] = {
-        "content-dirs", "local-path",       "mounted",     "trial-write", "zeroes-allocate",
-        "sector-sizes", "chain-only",       "group-locks", "luns",        "host-streams",
-        "volume-locks", "activation-locks", NULL
+        "content-dirs", "local-path", "mounted",      "trial-write",  "zeroes-allocate",  "sector-sizes", "chain-only",
+        "group-locks",  "luns",       "host-streams", "volume-locks", "activation-locks", "loose-files",  NULL
 };
 
 static const struct Text {

@@ -139,18 +139,39 @@ int volname_parse(enum storaged_naming naming, const char *volname, struct stora
         return 0;
 }
 
+bool volid_is_loose(const char *volid)
+{
+        return volid && str_skip(strchrnul(volid, ':'), ":" VOLNAME_LOOSE);
+}
+
+/* Each file has one name, and none leads out of the storage. */
+static bool parse_loose(const char *volname, struct storaged_volname *ret)
+{
+        const char *path = str_skip(volname, VOLNAME_LOOSE);
+
+        if (!path || strlen(volname) >= STORAGED_VOLNAME_MAX || str_has_control(path) || has_long_component(path) ||
+            strstr(volname, "/.") || strstr(volname, "//") || str_ends_with(volname, "/"))
+                return false;
+        *ret = (struct storaged_volname) { sizeof(*ret), STORAGED_CONTENT_IMAGES, .format = "raw" };
+        set_name(ret->volname, volname, strlen(volname));
+        set_name(ret->name, path, strlen(path));
+        return true;
+}
+
 int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                          struct storaged_error *err)
 {
         const char *extension = strrchr(volname, '.');
         AUTO(freep) char *as_raw = NULL;
 
+        if (naming == STORAGED_NAMING_FILE && parse_loose(volname, ret))
+                return VOLNAME_E_LEASE_ONLY;
         if (naming != STORAGED_NAMING_FILE || !is_digit(volname[0]) || !extension || !extension[1] ||
             strchr(extension, '/') || format_from_string(extension + 1) || str_printf(&as_raw, "%s.raw", volname) < 0 ||
             volname_parse(naming, as_raw, ret, NULL) < 0)
                 return volname_parse(naming, volname, ret, err);
         *strrchr(ret->volname, '.') = *strrchr(ret->name, '.') = '\0';
-        return VOLNAME_E_OVERLAY;
+        return VOLNAME_E_LEASE_ONLY;
 }
 
 /* The number in PREFIX-<vmid>-disk-<n>[.ext]; -1 for other names. */

@@ -33,10 +33,15 @@ int volid_canonical(const char *volid, char **ret);
 /* Whether both are ids of one volume. False if one is NULL or not an id. */
 bool volid_is_same(const char *a, const char *b);
 
-enum { VOLNAME_E_OVERLAY = 1 };
+/* A loose file lies on a storage but outside its layout, as the disks of a pool of libvirt do. Its path follows. */
+#define VOLNAME_LOOSE "file/"
+/* `volid` may be NULL. */
+bool volid_is_loose(const char *volid);
+
+enum { VOLNAME_E_LEASE_ONLY = 1 };
 /*
- * As volname_parse(), for leases. It also accepts a file in a guest's directory whose extension is no format, as in
- * libvirt's overlays: VOLNAME_E_OVERLAY. Such a file can have a lease, but is no volume otherwise.
+ * As volname_parse(), for leases. It also accepts a loose file, and one in a guest's directory whose extension is no
+ * format, as in libvirt's overlays: VOLNAME_E_LEASE_ONLY. Such a file can have a lease, but is no volume otherwise.
  */
 int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                          struct storaged_error *err);

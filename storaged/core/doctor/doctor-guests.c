@@ -5,6 +5,7 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
+#include "core/guest/volumes.h"
 #include "core/pve/manage.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
@@ -121,10 +122,12 @@ static void check_machine(Round *round, const Guest *g, const Need *n)
                    "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
 }
 
-static const char *explain_missing_lease(const Round *round, const Guest *g, const char *storage)
+static const char *explain_missing_lease(const Round *round, const Guest *g, const Need *n, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
+        if (!volume_can_have_lease(round->d->core, n->volid, NEED_LEASE_TAKE))
+                return "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition";
         if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
                 return "run `pvesm manage STORAGE`";
         if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
@@ -141,9 +144,9 @@ static void check_held(Round *round, const Guest *g, const Need *n)
         const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
 
         if (!s || !s->is_shared || !(need_is_exclusive(n) || need_get_lease(g, n) == NEED_LEASE_TAKE) ||
-            need_may_be_overlay(n) || !need_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX ||
-            job_read_records(round->d->job, n->volid, &v, &err) < 0 || volume_is_held_by(v, c->node) ||
-            v->is_shared_disk)
+            (need_may_be_overlay(n) && need_get_lease(g, n) != NEED_LEASE_TAKE) || !need_is_in_use(g, n) ||
+            round->n_unheld >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
+            volume_is_held_by(v, c->node) || v->is_shared_disk)
                 return;
         round->n_unheld++;
         if (!volume_is_free(v))
@@ -152,7 +155,8 @@ static void check_held(Round *round, const Guest *g, const Need *n)
                            "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
                            volume_get_holder(v));
         else
-                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id, explain_missing_lease(round, g, storage),
+                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
+                           explain_missing_lease(round, g, n, storage),
                            "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
                            g->id, n->volid, n->slot);
 }

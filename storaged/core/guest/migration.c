@@ -114,9 +114,10 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
         const NodeCall for_overlay = {
                 c->target, "GET", { "storage", c->storage, "holders" }, { { "volume", c->volid } }
         };
+        const bool is_overlay =
+                volid_is_loose(c->volid) || (need_may_be_overlay(c->disk) && volid_is_overlay(c->volid));
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_node_call(j, need_may_be_overlay(c->disk) && volid_is_overlay(c->volid) ? &for_overlay : &call,
-                              NULL, &why);
+        int r = job_node_call(j, is_overlay ? &for_overlay : &call, NULL, &why);
 
         return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
 }
@@ -202,8 +203,8 @@ static const char *check_disk(Job *j, Check *c, const Need *disk, struct storage
         c->disk = disk;
         c->volid = disk->volid;
         GUEST_EACH_NEED (n, c->guest) /* an overlay that lies beside its volume migrates with it */
-                if (need_may_be_overlay(disk) && file_has_same_stem(disk->volid, n->volid) &&
-                    need_get_lease(c->guest, n) == NEED_LEASE_TAKE)
+                if (need_may_be_overlay(disk) && !volid_is_loose(disk->volid) &&
+                    file_has_same_stem(disk->volid, n->volid) && need_get_lease(c->guest, n) == NEED_LEASE_TAKE)
                         c->volid = n->volid;
         for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
                 if (checks[i].run(j, c, why) < 0)

@@ -12,13 +12,10 @@
 #define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
 
 static const JsonField place_fields[] = {
-        JSON_STRING(Place, storage, "storage"),
-        JSON_STRING(Place, dir, "dir"),
-        JSON_STRING(Place, prefix, "prefix"),
-        JSON_STRINGS(Place, hints, "hints"),
-        JSON_BOOL(Place, is_flat, "flat"),
-        JSON_BOOL(Place, is_remote, "remote"),
-        { 0 },
+        JSON_STRING(Place, storage, "storage"), JSON_STRING(Place, dir, "dir"),
+        JSON_STRING(Place, prefix, "prefix"),   JSON_STRINGS(Place, hints, "hints"),
+        JSON_BOOL(Place, is_flat, "flat"),      JSON_BOOL(Place, needs_vmid, "by-vmid"),
+        JSON_BOOL(Place, is_remote, "remote"),  { 0 },
 };
 
 static const JsonField places_fields[] = {
@@ -39,6 +36,8 @@ static const ContentDir content_dirs[] = {
         { "vztmpl=", "template/cache", "vztmpl/" },
         { "backup=", "dump", "backup/" },
 };
+
+static const ContentDir loose_files = { "loose=", "", VOLNAME_LOOSE };
 
 void places_deinit(Places *p)
 {
@@ -80,6 +79,12 @@ static int list_servers(const StorageConfig *s, StrList *ret)
         return r == -ENOENT ? 0 : r;
 }
 
+/* They have ids for the sake of their leases, which only a shared storage needs. */
+static bool has_loose_files(const StorageConfig *s)
+{
+        return s->is_shared && storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES);
+}
+
 /* `content` NULL: the storage has all its volumes in `top`. */
 static int add_place(Places *places, const StorageConfig *s, const char *top, const ContentDir *content, bool may_hang)
 {
@@ -96,6 +101,7 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         p->storage = strdup(s->id);
         p->dir = join_path(top, below);
         p->is_flat = !content;
+        p->needs_vmid = content == &content_dirs[0] && has_loose_files(s) && path_is_local(top);
         p->is_remote =
                 (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
         if (!p->storage || !p->dir || (content && content->prefix && !(p->prefix = strdup(content->prefix))))
@@ -139,6 +145,8 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
                 r = paths_of_storage(&c->paths, location, &top);
         for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
+        if (r >= 0 && has_loose_files(s))
+                r = add_place(places, s, top, &loose_files, may_hang);
         if (r >= 0 && !is_tree)
                 r = add_place(places, s, top, NULL, may_hang);
         return r < 0 ? r : add_qemu_place(places, s);

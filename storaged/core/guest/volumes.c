@@ -58,7 +58,7 @@ static bool is_golden_image(Job *j, const Guest *g, const Need *n)
 }
 
 /* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
-static bool can_have_lease(Core *c, const char *volid, enum need_lease lease)
+bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease)
 {
         struct storaged_volname name;
         char storage[STORAGE_ID_MAX];
@@ -67,7 +67,7 @@ static bool can_have_lease(Core *c, const char *volid, enum need_lease lease)
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
         int r = s && s->type ? volname_parse_leased(s->type->naming, volname, &name, NULL) : -ENOENT;
 
-        return r == 0 || (r == VOLNAME_E_OVERLAY && lease != NEED_LEASE_READ && s->is_shared &&
+        return r == 0 || (r == VOLNAME_E_LEASE_ONLY && lease != NEED_LEASE_READ && s->is_shared &&
                           core_find_usable(c, storage, NULL));
 }
 
@@ -83,7 +83,7 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
                 v->lease = MAX(v->lease, lease);
                 return 0;
         }
-        if (!can_have_lease(job_get_core(j), volid, lease))
+        if (!volume_can_have_lease(job_get_core(j), volid, lease))
                 return 0;
         if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
                 return error_oom(err);

@@ -31,3 +31,5 @@ typedef struct GuestVolumeState {
 
 /* Read without a lock, so it only tells whether a call of core/volume is needed. */
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err);
+/* Whether its name and its storage allow such a lease. */
+bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease);

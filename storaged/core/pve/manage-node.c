@@ -17,6 +17,7 @@
 #include "core/volume/lock.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
+#include "wire/volname.h"
 
 typedef struct Settle {
         char storage[STORAGE_ID_MAX];
@@ -73,7 +74,7 @@ static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_ob
 
 bool manage_covers(const Guest *g, const Need *n)
 {
-        static const char *const others[] = { "iso/", "vztmpl/", "backup/", "snippets/", "import/" };
+        static const char *const others[] = { "iso/", "vztmpl/", "backup/", "snippets/", "import/", VOLNAME_LOOSE };
         const char *colon = n->volid ? strchr(n->volid, ':') : NULL;
 
         for (size_t i = 0; colon && i < sizeof(others) / sizeof(others[0]); i++)

@@ -75,9 +75,9 @@ struct VolumeJob {
         json_object *args;
         char *volid;
         bool is_sync;
-        bool is_patient; /* it waits through a stall of its storage */
-        bool is_disk;    /* guests write to it */
-        bool is_overlay; /* it has only a lease: volname_parse_leased() */
+        bool is_patient;    /* it waits through a stall of its storage */
+        bool is_disk;       /* guests write to it */
+        bool is_lease_only; /* it has only a lease: volname_parse_leased() */
         VolumeAccess access;
         VolumeRecords *records; /* as read under the lock */
         reply_fn fn;            /* NULL once answered */

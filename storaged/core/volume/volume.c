@@ -608,9 +608,11 @@ static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storag
                 return 0;
         if (!j->volname[0])
                 return error_set_param(err, -EINVAL, "volume", "no volume was given");
-        r = volume_op_has(j->op, OP_LEASED) ? volname_parse_leased(s->type->naming, j->volname, &name, err)
-                                            : volname_parse(s->type->naming, j->volname, &name, err);
-        j->is_overlay = r == VOLNAME_E_OVERLAY;
+        r = volume_op_has(j->op, OP_LEASED) &&
+                            (!str_skip(j->volname, VOLNAME_LOOSE) || storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES))
+                    ? volname_parse_leased(s->type->naming, j->volname, &name, err)
+                    : volname_parse(s->type->naming, j->volname, &name, err);
+        j->is_lease_only = r == VOLNAME_E_LEASE_ONLY;
         if (r < 0)
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");
         j->is_disk = r >= 0 && !name.is_base && (name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));

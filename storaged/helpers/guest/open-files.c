@@ -69,7 +69,7 @@ static int add_file(void *userdata, const OpenFile *f)
         const Files *files = userdata;
         json_object *volids = open_file_is_written(f) ? files->written : files->read;
         size_t n_before = json_count_rows(volids);
-        int r = place_find_open(files->places, f->path, volids);
+        int r = place_find_open(files->places, f->path, !files->others, volids);
 
         if (r >= 0 && is_subject(files->subject, f, json_count_rows(volids) > n_before))
                 r = json_push_unique(volids, files->subject->volid);
@@ -178,7 +178,7 @@ static int add_loop(Files *files, const char *name)
         (void) snprintf(path, sizeof(path), "/sys/block/%s/ro", name);
         volids = fs_read_file(path, 16, &readonly, NULL) >= 0 && readonly[0] == '1' ? files->read : files->written;
         (void) snprintf(path, sizeof(path), "/dev/%s", name);
-        r = place_find_open(files->places, backing, volids);
+        r = place_find_open(files->places, backing, false, volids);
         if (r >= 0 && loop_has_subject(files->subject, path))
                 r = json_push_unique(volids, files->subject->volid);
         (void) snprintf(id, sizeof(id), "loop device %s", path);

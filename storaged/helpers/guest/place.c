@@ -12,6 +12,7 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/mounts.h"
+#include "base/parse.h"
 #include "helpers/guest/lookup.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
@@ -214,6 +215,18 @@ static int resolve(json_object *places, const char *path, StrList *ret)
         return name ? strlist_adds(ret, name) : find_links(places, found.st.st_rdev, ret);
 }
 
+static bool is_for_loose_files(json_object *place)
+{
+        return str_eq(json_get_string(place, "prefix"), VOLNAME_LOOSE);
+}
+
+static bool begins_with_vmid(const char *rest)
+{
+        uint32_t vmid;
+
+        return parse_vmid(rest, strcspn(rest, "/"), &vmid) >= 0;
+}
+
 /* The rest of the path, if it is in that place. */
 static const char *match(json_object *place, const char *path, bool is_resolved)
 {
@@ -223,6 +236,8 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
 
         rest = skip_dir(path, real ?: dir);
         if (!rest || strstr(rest - 1, "/.") || strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
+                return NULL;
+        if (json_get_bool(place, "by-vmid", false) && !begins_with_vmid(rest))
                 return NULL;
         return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }
@@ -300,7 +315,7 @@ static int collect(json_object *places, const char *name, const char *path, bool
         for (int pass = 0; pass < 2 && n == 0; pass++)
                 for (size_t i = 0; i < json_count_rows(places); i++) {
                         json_object *place = json_get_row(places, i);
-                        bool is_candidate = pass > 0 || is_hinted(place, name);
+                        bool is_candidate = !is_for_loose_files(place) && (pass > 0 || is_hinted(place, name));
                         AUTO(freep) char *volid = NULL, *listed = is_candidate ? respell(place, path) : NULL;
                         const char *rest = is_candidate ? match(place, listed ?: path, is_resolved) : NULL;
 
@@ -315,6 +330,38 @@ static int collect(json_object *places, const char *name, const char *path, bool
         return n;
 }
 
+/* Another file system that is mounted below the storage may be local. If the storage hangs, the name has to do. */
+static bool is_foreign(const char *dir, const char *path)
+{
+        AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
+
+        return lookup_path(path, &file) >= 0 &&
+               (!S_ISREG(file.st.st_mode) || (lookup_path(dir, &top) >= 0 && top.st.st_dev != file.st.st_dev));
+}
+
+/* For a path without links that is no volume. Returns the number of places. */
+static int collect_loose(json_object *places, const char *path, bool may_touch, json_object *volids)
+{
+        int n = 0;
+
+        JSON_EACH (place, places) {
+                AUTO(freep) char *volid = NULL, *listed = NULL;
+                const char *rest;
+
+                if (!is_for_loose_files(place))
+                        continue;
+                listed = may_touch ? respell(place, path) : NULL;
+                rest = match(place, listed ?: path, false) ?: match(place, path, true);
+                if (!rest || (may_touch && is_foreign(json_get_string(place, "dir"), path)))
+                        continue;
+                if (str_printf(&volid, "%s:" VOLNAME_LOOSE "%s", json_get_string(place, "storage"), rest) < 0 ||
+                    json_push_unique(volids, volid) < 0)
+                        return -ENOMEM;
+                n++;
+        }
+        return n;
+}
+
 const char *place_skip_detour(const char *path)
 {
         while (str_skip(path, PLACE_DETOUR "/"))
@@ -326,11 +373,16 @@ const char *place_skip_detour(const char *path)
 static int collect_by_mounts(json_object *places, const char *real, json_object *volids)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
-        int r = mounts_list_aliases(real, &paths);
+        int r = mounts_list_aliases(real, &paths), n = 0;
 
-        VEC_EACH (path, &paths)
+        VEC_EACH (path, &paths) {
                 if (r >= 0)
                         r = collect(places, *path, *path, false, volids) ?: collect(places, *path, *path, true, volids);
+                n += r > 0;
+        }
+        r = r ?: n ?: collect_loose(places, real, true, volids);
+        VEC_EACH (path, &paths)
+                r = r ?: collect_loose(places, *path, true, volids);
         return r;
 }
 
@@ -352,16 +404,20 @@ int place_find(json_object *places, const char *name, json_object *volids)
                 r = collect(places, name, real.items[i], true, volids);
         if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
                 r = collect_by_mounts(places, real.items[0], volids);
+        if (r == 0 && real.n == 0 && path_is_local(path) && !path_is_device(path))
+                r = collect_loose(places, place_skip_detour(path), true, volids);
         return r < 0 ? r : 0;
 }
 
-int place_find_open(json_object *places, const char *path, json_object *volids)
+int place_find_open(json_object *places, const char *path, bool is_of_guest, json_object *volids)
 {
         int r;
 
         if (str_skip(path, "/dev/"))
                 return place_find(places, path, volids);
         r = collect(places, path, path, false, volids) ?: collect(places, path, path, true, volids);
+        if (r == 0 && is_of_guest)
+                r = collect_loose(places, path, false, volids);
         return r < 0 ? r : 0;
 }
 

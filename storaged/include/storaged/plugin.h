@@ -402,6 +402,11 @@ enum storaged_trait {
          * by lvmlockd, which then protects whatever they change in its metadata.
          */
         STORAGED_TRAIT_ACTIVATION_LOCKS = 1 << 11,
+        /*
+         * With STORAGED_TRAIT_CONTENT_DIRS: a guest's disk anywhere else below `location` gets a lease, as file/PATH.
+         * Only `holders` and `fence` see such a name: as an image without a VMID, whose `name` is PATH.
+         */
+        STORAGED_TRAIT_LOOSE_FILES = 1 << 12,
 };
 
 /*

@@ -242,6 +242,43 @@ class Libvirt(ClusterTest):
         for verb in "activate", "deactivate", "holders":
             self.assertIn("invalid volume name", n1.d.pvesm(verb, base + "w", check=False).err)
 
+    def test_the_disks_of_an_existing_pool_have_leases_where_they_lie(self):
+        n1, n2 = self.nodes
+        top = pathlib.Path(self.tmp, "pool")
+        pathlib.Path(self.tmp, "link").symlink_to(top)
+        for name in "web01.img", "images/web01", "old guests/wéb 100%:" + "x" * 200:
+            (top / name).parent.mkdir(exist_ok=True)
+            (top / name).write_bytes(bytes(1 << 20))
+            self.volid = "pool:file/" + name
+            self.virsh(n1, "create", self.variant(n1, "web", top / name), "--paused")
+            again = self.variant(n2, "other", f"{self.tmp}/link/{name}")
+            self.assertIn("is active on node 'n1'", self.virsh(n2, "create", again, check=False).err)
+            self.assertIn("no guest lacks", n1.d.pvesm("doctor", check=False).out)
+            for verb in "deactivate", "free":
+                self.assertNotEqual(n1.d.pvesm(verb, self.volid, check=False).rc, 0)
+            n1.d.pvesm("migrate", "check", "web", "--target", "n2")
+            self.migrate(n1, n2, self.tmp + "/memory")
+            self.wait_held(("n2", 1))
+            self.virsh(n2, "destroy", "web")
+            self.wait_held()
+        self.assertIn("has no volume", n1.d.pvesm("activate", "pool:file/web02.img", check=False).err)
+        self.assertIn("invalid volume name", n1.d.pvesm("activate", "pool:file/../web.xml", check=False).err)
+
+    def test_clones_in_an_existing_pool_share_their_base(self):
+        base = self.tmp + "/pool/debian.img"
+        pathlib.Path(base).write_bytes(bytes(1 << 20))
+        for n in self.nodes:
+            clone = base.replace(".img", "." + n.name)
+            run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", base, clone)
+            self.virsh(n, "define", self.variant(n, "on-" + n.name, clone, ("'raw'", "'qcow2'")))
+            self.virsh(n, "start", "on-" + n.name, "--paused")
+            self.volid = "pool:file/debian." + n.name
+            self.assertEqual(self.held(), [(n.name, 1)])
+        self.virsh(self.n2, "destroy", "on-n2")
+        records = [pathlib.Path(self.shared, "priv/storaged", kind, "n1.json") for kind in ("running", "definitions")]
+        wait_until(lambda: all(r.exists() and "debian.img" in r.read_text() for r in records), "its use is published")
+        self.assertIn("runs on an overlay", self.virsh(self.n2, "create", self.variant(self.n2, "other", base), check=False).err)
+
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)

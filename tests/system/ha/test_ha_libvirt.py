@@ -86,6 +86,17 @@ class Libvirt(LibvirtCase):
         self.n3.virsh("undefine", "web", "--snapshots-metadata")
         self.wait(lambda: not record.exists(), "the copy goes with the definition")
 
+    def test_a_disk_that_was_named_by_hand_migrates_and_fails_over(self):
+        old = Path(self.disk)
+        self.disk, self.volid = str(old.rename(old.parents[2] / "web01.img")), "shared:file/web01.img"
+        self.edit(self.n1, re.escape(str(old)), self.disk)
+        self.migrate_to_n2()
+        self.wait_only_on(self.n2)
+        self.guests["web"] = self.disk
+        self.n2.wait_unlocked()
+        self.n2.lose_power()
+        self.wait_only_on(self.wait_runs("web", self.n1, self.n3))
+
     def test_a_failover_does_not_boot_the_disk_below_an_unpublished_overlay(self):
         self.add()
         self.n1.wait_unlocked()
