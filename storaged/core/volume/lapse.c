@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
@@ -16,6 +17,7 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
                           .path = { "storage", storage, "release" },
                           .form = { { "volume", volid }, { "if-lapsed", "1" } } };
         AUTO(freep) VolumeRecords *v = NULL;
+        AUTO_JSON *holder = NULL;
         const Core *c = job_get_core(j);
         const char *volname;
         int r = volid_split(volid, storage, &volname, err) ?: job_read_lease(j, volid, &v, err);
@@ -23,8 +25,10 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
         if (r < 0)
                 return r;
         call.node = volume_get_holder(v);
-        if (volume_get_place(v, c->node) != HELD_ELSEWHERE ||
-            !volume_may_have_lapsed(v, json_get_string(json_get(c->node_records, call.node), "boot")))
+        if (volume_get_place(v, c->node) != HELD_ELSEWHERE)
+                return 0;
+        (void) job_record_read(j, RECORD_FENCE_NODE, call.node, &holder, &why); /* without it, the lease stays */
+        if (!volume_may_have_lapsed(v, json_get_string(holder, "boot")))
                 return 0;
         if (job_node_call(j, &call, NULL, &why) >= 0)
                 return 1;
