@@ -18,20 +18,23 @@
 
 typedef struct Subject {
         const char *name, *commands;
+        bool is_hidden; /* from the overview */
 } Subject;
 
 /* The overview. Commands and self-explanatory groups stand under a subject, which is only a word for `pvesm help`. */
 static const Subject subjects[] = {
         { "Storages", "status, show, add, set, remove, health, repair, manage, unmanage" },
+        { "Guests", "guest, ha" },
         { "Volumes", "list, info, path, alloc, free, resize, reclaim, rename" },
         { "Copies", "snapshot, copy, clone, template" },
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
-        { "Activation", "activate, deactivate, holders, shared-volume, guest, ha-gate" },
-        { "Nodes", "fence, unfence, fencing, fence-device, separate, ha, ha-shutdown" },
+        { "Activation", "activate, deactivate, holders, shared-volume, migrate" },
+        { "Nodes", "fence, unfence, fencing, fence-device, separate" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
         { "General", "config, option, cert, schema, apiinfo, version, help" },
+        { "Internal", "ha-gate, ha-shutdown", true }, /* systemd's units run them */
 };
 
 /* The overview of pveum. */
@@ -52,7 +55,6 @@ static const struct {
         const char *name, *text;
 } groups[] = {
         { "scan", "Find storage to add: exports, shares, targets, volume groups, LUNs" },
-        { "migrate", "Hand the volumes of a running guest over to another node" },
         { "lun", "Find, resize and remove LUNs; set up multipath" },
         { "vg", "Create and manage volume groups on LUNs" },
         { "ceph", "Check and repair a Ceph cluster, manage its pools" },
@@ -115,7 +117,8 @@ static void print_overview(FILE *f)
                 return;
         }
         for (size_t i = 0; i < N(subjects); i++)
-                (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
+                if (!subjects[i].is_hidden)
+                        (void) fprintf(f, "%-*s%s\n", NAME_COLUMN, subjects[i].name, subjects[i].commands);
         for (size_t i = 0; i < N(groups); i++) {
                 int n = fprintf(f, "%s ...", groups[i].name);
 
@@ -180,6 +183,9 @@ static void print_group(FILE *f, const char *group)
 {
         (void) fprintf(f, "USAGE: %s %s <COMMAND> [ARGS] [OPTIONS]\n\n", verb_program(), group);
         print_members(f, group);
+        if (str_eq(group, "migrate"))
+                (void) fprintf(f, "\nThese hand over only volumes. `%s guest migrate` migrates a guest.\n",
+                               verb_program());
 }
 
 /* False if there is no such subject. */
@@ -420,9 +426,9 @@ int help_run(Cli *c)
         size_t used = 0;
         int r;
 
-        if (!typed) {
+        if (!typed || str_eq(typed, "all")) {
                 print_overview(stdout);
-                if (is_verbose)
+                if (is_verbose || typed)
                         explain_all();
                 return CLI_OK;
         }

@@ -19,6 +19,10 @@ const Alias storage_aliases[] = {
         { "vg list", "scan lvm", VERB_EXACT | VERB_LISTED },
         { "fencing add", "fence", VERB_EXACT | VERB_LISTED },
         { "fencing remove", "unfence", VERB_EXACT | VERB_LISTED },
+        { "ha list", "ha config", VERB_EXACT },
+
+        /* This guess must not fence anybody. `fencing add list` fences a node of that name. */
+        { "fence list", "fencing list", VERB_EXACT },
 
         /* Old names of Proxmox VE. */
         { "cifsscan", "scan cifs", VERB_EXACT },

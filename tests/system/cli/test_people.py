@@ -80,6 +80,11 @@ class People(DaemonTest):
         self.assertNotRegex(served, r"(?m)^  esxi ")
         self.assertIn("does not serve", self.d.pvesm("help", "add", "esxi").out)
 
+    def test_guessed_commands_do_what_they_say(self):
+        for guess, command in ("fence list", "fencing list"), ("ha list", "ha config"), ("help all", "help --verbose"):
+            self.assertEqual(self.d.pvesm(*guess.split()).out, self.d.pvesm(*command.split()).out)
+        self.assertIn("guest migrate", self.d.pvesm("help", "migrate").out)
+
     def test_all_that_is_missing_at_once(self):
         self.assertEqual(self.refused_with("upload")[:2], ["400 not enough arguments", "missing: <storage> <file> --content"])
         before = self.d.config_text()

@@ -492,8 +492,8 @@ static void help_fits_a_screen(void **state)
                 PVESM("help", v->name);
                 assert_int_equal(result.rc, 0);
                 (void) count_lines();
-                if (!overview_has(overview, v->name))
-                        fail_msg("not in the overview: %s", v->name);
+                if (overview_has(overview, v->name) == (str_eq(v->name, "ha-gate") || str_eq(v->name, "ha-shutdown")))
+                        fail_msg("missing in the overview, or internal and in it: %s", v->name);
                 PVESM("help", first);
                 if (strstr(result.out, " <COMMAND> "))
                         assert_in_range(count_lines(), 3, 23);

@@ -172,7 +172,9 @@ static void nouns_leave_arguments_alone(void **state)
                 const char *line, *name;
                 size_t rest;
         } rows[] = {
-                { "pvesm fence list", "fence", 1 },
+                { "pvesm fence list", "fencing list", 0 },
+                { "pvesm fence li", "fence", 1 },
+                { "pvesm fencing add list", "fence", 1 },
                 { "pvesm upload list a.iso", "upload", 2 },
                 { "pvesm shared-disk list", "shared-volume list", 1 },
                 { "pvesm snapshot st:a list", "snapshot add", 2 },
