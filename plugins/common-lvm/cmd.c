@@ -35,6 +35,7 @@
 #include "common-lvm/disk.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
+#include "common-lvm/sanlock.h"
 
 #define SAID_MAX 512
 #define LINE_CUT_AT 4090
@@ -42,6 +43,7 @@
 #define MAPPER "/dev/mapper/"
 #define START_TRIES 40
 #define START_PAUSE_MSEC 500
+#define RESTART_WAIT_S 55 /* the daemon waits 70 s for the activation of a volume */
 
 typedef struct Answer {
         FILE *report;
@@ -112,6 +114,7 @@ static const struct {
         { "lockspace is starting", -EAGAIN },
         { "lockspace is not started", -EAGAIN },
         { "lockspace is inactive", -EAGAIN },
+        { "error -221", -EAGAIN },         /* sanlock may have left the lockspace */
         { "due to failed lock", -EAGAIN }, /* from commands that change a group whose locks were never started */
 };
 
@@ -265,12 +268,14 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
  * With sanlock, LVM activates the volume with the leases, and lvmlockd opens it at once. On a busy node udev may not
  * have created its name yet ("invalid parameters"), so we try again.
  */
-int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err)
+int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const char *restarted = c->vg;
-        int r = -EIO;
+        int r = c->uses_sanlock ? sanlock_forget_dropped(c->pin.host, vg, err) : 0;
 
+        if (r < 0)
+                return r;
         if (c->uses_dlm)
                 lockspace_wait_for_udev(vg);
         if (c->uses_dlm && lockspace_lacks_quorum(vg))
@@ -280,12 +285,15 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err)
                                  c->what, vg);
         c->vg = NULL; /* avoids recursion: lvm_cmd() would start the locks */
         for (int i = 0; i < START_TRIES; i++) {
-                r = lvm_cmd(c, "start the locks of its volume group", &why, "vgchange --lock-start %s", vg);
+                r = lvm_cmd(c, "start the locks of its volume group", &why, "vgchange --lock-start %s%s",
+                            c->uses_sanlock ? "--lockopt nowait " : "", vg);
                 if (r == 0 || !strstr(why.text, "invalid parameters for sanlock"))
                         break;
                 (void) poll(NULL, 0, START_PAUSE_MSEC);
         }
         c->vg = restarted;
+        if (r == 0 && c->uses_sanlock)
+                return sanlock_wait_ready(c->pin.host, vg, wait_s, err);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
@@ -312,7 +320,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
         r = run(c, action, &a, err, fmt, ap);
         va_end(ap);
         /* The locks were released when the storage was lost, or stopped by an administrator: start them again. */
-        if (r == -EAGAIN && c->vg && lvm_cmd_start_locks(c, c->vg, NULL) == 0) {
+        if (r == -EAGAIN && c->vg && lvm_cmd_start_locks(c, c->vg, RESTART_WAIT_S, c->uses_sanlock ? err : NULL) == 0) {
                 a = (Answer) { 0 };
                 if (err) /* from the first attempt */
                         (void) error_set(err, 0, "%s", "");

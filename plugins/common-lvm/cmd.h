@@ -17,6 +17,7 @@ typedef struct LvmCmd {
         unsigned host_id;   /* for sanlock; 0: the host's configuration */
         bool is_hosts;      /* use only the host's configuration: to find out or change what the host's own LVM does */
         bool uses_dlm;      /* the group is known to be shared by DLM */
+        bool uses_sanlock;  /* or by sanlock */
         bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         bool skips_locks;   /* for reports only: take no lock, not even the local ones */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
@@ -46,5 +47,8 @@ int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct stor
 int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err);
 /* Asks the LUNs of the group. The first that is write-protected, borrowed; or NULL. */
 const char *lvm_cmd_find_protected(LvmCmd *c);
-/* Starts the locks of a volume group unless they are started, and waits until they are ready. */
-int lvm_cmd_start_locks(LvmCmd *c, const char *vg, struct storaged_error *err);
+/*
+ * Starts the locks of a volume group unless they are started, and waits until they are ready. -ETIMEDOUT: sanlock needs
+ * more than `wait_s`, and goes on in the background.
+ */
+int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct storaged_error *err);

@@ -8,6 +8,9 @@
 
 #define DM_UUID_MAX 129
 
+/* LVM's internal volume with sanlock's leases; never cut off. */
+#define LVMLOCK "lvmlock"
+
 typedef struct DmDevice {
         bool exists;
         bool is_suspended, is_read_only;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A client for lvmlockd, for three functions of lvmlockctl that liblvm2cmd lacks. Requests and answers are lines of
+ * A client for lvmlockd, for what liblvm2cmd lacks. Requests and answers are lines of
  * `key = value` in LVM's configuration syntax on a stream socket, and end with the line ## (see lvm2's
  * libdaemon/client/daemon-io.c and lvmlockctl.c). `op_result` is 0 or a negative error number of lvmlockd.
  */
@@ -20,6 +20,7 @@
 #define END "\n##\n"
 #define ANSWER_MAX 4096
 #define NO_LOCKSPACE (-210) /* lvmlockd's ENOLS */
+#define STARTING (-211)     /* its ESTARTING */
 #define PATIENCE_S 60       /* lvmlockd may have to wait for the lock manager, and that for the storage */
 
 static int lockd_connect(void)
@@ -95,6 +96,17 @@ bool lockd_has_global(void)
         if (has)
                 (void) ask("lock_gl", NULL, "un", &result);
         return has;
+}
+
+enum lockd_answer lockd_try_lock(const char *vg)
+{
+        long result = 0;
+
+        if (ask("lock_vg", vg, "sh", &result) < 0 || result == NO_LOCKSPACE)
+                return LOCKD_STOPPED;
+        if (result == STARTING)
+                return LOCKD_STARTING;
+        return result >= 0 || result == -EAGAIN ? LOCKD_READY : LOCKD_FAILED;
 }
 
 int lockd_enable_global(const char *vg, struct storaged_error *err)

@@ -7,6 +7,15 @@
 
 #define LOCKD_SOCKET "/run/lvm/lvmlockd.socket"
 
+enum lockd_answer {
+        LOCKD_READY, /* the lock was granted, or another host has it */
+        LOCKD_STOPPED,
+        LOCKD_STARTING,
+        LOCKD_FAILED,
+};
+
+/* Takes a volume group's lock in shared mode, and releases it. */
+enum lockd_answer lockd_try_lock(const char *vg);
 /* Whether it is running. Connects to its socket, which also exists after it was killed. */
 bool lockd_is_running(void);
 /* Whether a volume group on this node has sanlock's global lock. */

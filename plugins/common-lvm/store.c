@@ -52,6 +52,8 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
         return 0;
 }
 
+#define LOCKS_WAIT_S 26 /* sanlock usually needs 21 s; the daemon waits 30 s for the activation of a storage */
+
 int lvm_reach(Lvm *l, struct storaged_error *err)
 {
         int r;
@@ -67,9 +69,7 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
                         l->storage, l->vg);
         if (!vg_is_shared(&l->state))
                 return 0;
-        l->cmd.uses_dlm = strcmp(l->state.lock_type, "dlm") == 0;
-        /* Also waits until they are ready. */
-        r = lvm_cmd_start_locks(&l->cmd, l->vg, err);
+        r = lvm_cmd_start_locks(&l->cmd, l->vg, LOCKS_WAIT_S, err);
         if (r < 0 && access("/run/lvm/lvmlockd.socket", F_OK) < 0)
                 return error_set(err, -EHOSTDOWN,
                                  "storage \"%s\": volume group \"%s\" is shared by %s locks, and lvmlockd is not "

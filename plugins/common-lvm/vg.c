@@ -350,6 +350,8 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
         }
         next.is_sure = read_areas(v, &next, before);
         c->lacks_device = next.n_missing > 0;
+        c->uses_dlm = strcmp(next.lock_type, "dlm") == 0;
+        c->uses_sanlock = strcmp(next.lock_type, "sanlock") == 0;
         next.number = ++n_reports;
         vg_deinit(v);
         *v = next;

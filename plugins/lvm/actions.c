@@ -295,6 +295,7 @@ static int lock_start(Act *a)
 
         if (r == 0)
                 r = device ? lvm_cmd_limit(&a->cmd, &device, 1) : limit_to_record(a, NULL);
+        a->cmd.uses_sanlock |= a->cmd.host_id > 0 && !a->cmd.uses_dlm; /* the daemon gives ids only for sanlock */
         if (r == 0)
                 r = locks_start(a->host, &a->cmd, a->vg, a->err);
         if (r == 0 && guard_is_ours(a->host) && vg_refresh(&v, &a->cmd, a->vg, NULL) == 0)

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common-lvm/sanlock.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/actions.h"
 #include "lvm/fencing/fencing.h"
@@ -157,6 +158,11 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
         (void) err;
         if (r < 0) {
                 lost_explain(l, why.text, ret->reason, sizeof(ret->reason));
+                return 0;
+        }
+        if (l->cmd.uses_sanlock && sanlock_has_dropped(l->host, l->vg)) { /* the next activation mends that */
+                lost_explain(l, "sanlock could not renew its lease, and has to start the locks again", ret->reason,
+                             sizeof(ret->reason));
                 return 0;
         }
         ret->is_active = l->state.n_missing == 0;

@@ -5,8 +5,7 @@
 
 #include <storaged/error.h>
 
-/* LVM's internal volume with sanlock's leases; never cut off. */
-#define LVMLOCK "lvmlock"
+#include "common-lvm/dm.h"
 
 /* Called for each volume: it was cut off, or couldn't be (err->code < 0). */
 typedef void (*CutOffFn)(void *userdata, const char *lv, const struct storaged_error *err);

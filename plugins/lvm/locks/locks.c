@@ -28,6 +28,7 @@
 /* sanlock notices at its next renewal that others have left: every 20 s by default. */
 #define LEAVE_TRIES 240
 #define LEAVE_PAUSE_MSEC 500
+#define START_WAIT_S 600
 
 static int need_daemon(const struct storaged_host *host, bool is_there, const char *locking, const char *what,
                        struct storaged_error *err)
@@ -102,7 +103,7 @@ int locks_start(const struct storaged_host *host, LvmCmd *c, const char *vg, str
 
         if (r == 0 && c->host_id)
                 r = locks_configure(host, c->host_id, err);
-        return r < 0 ? r : lvm_cmd_start_locks(c, vg, err);
+        return r < 0 ? r : lvm_cmd_start_locks(c, vg, START_WAIT_S, err);
 }
 
 static json_object *groups_in(json_object *report)
@@ -157,7 +158,7 @@ static bool can_remove_with_leases(void)
 /* Makes the same check for other hosts as LVM, then turns a sanlock group into one without locks. */
 static int drop_leases(LvmCmd *c, const char *vg, struct storaged_error *err)
 {
-        int r = lvm_cmd_start_locks(c, vg, err);
+        int r = lvm_cmd_start_locks(c, vg, START_WAIT_S, err);
 
         if (r < 0)
                 return r;
