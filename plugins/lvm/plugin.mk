@@ -19,6 +19,7 @@ install: install-lvm
 install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
 	sed 's|@libdir@|$(libdir)|' dist/lvmlockd-adopt.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/lvmlockd.service.d/storaged.conf
+	install -D -m 0644 dist/sanlock-name.conf $(DESTDIR)$(unitdir)/sanlock.service.d/storaged.conf
 	install -D -m 0644 dist/lvmlocks-wait.conf $(DESTDIR)$(unitdir)/lvmlocks.service.d/storaged.conf
 	sed 's|@libdir@|$(libdir)|' dist/storaged-lockspaces.service | install -D -m 0644 /dev/stdin $(DESTDIR)$(unitdir)/storaged-lockspaces.service
 	sed 's|@libdir@|$(libdir)|' dist/apt-check.conf | install -D -m 0644 /dev/stdin $(DESTDIR)$(sysconfdir)/apt/apt.conf.d/50storaged
