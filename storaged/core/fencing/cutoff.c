@@ -454,6 +454,32 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
         return r < 0 ? r : act(x, pick_agent(x), "unfence", params, NULL, err);
 }
 
+/* --- a new LUN */
+
+int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Cutoff x = { j, &roster, "", storage, 0 };
+        CutoffProof proof;
+        int r;
+
+        if (!fencing_step_is_offered(find_storage(&x), "fence-register") || !find_storage(&x)->is_shared ||
+            !membership_is_cluster(job_get_core(j)->members))
+                return 0;
+        r = job_roster_lock(j, &roster, err);
+        if (r < 0)
+                return r;
+        if (register_others(&x, &why) < 0)
+                job_log(j, "warning: storage '%s' can't fence a node: %s", storage, why.text);
+        json_object_object_foreach (roster.fenced, node, entry) {
+                x.node = node;
+                if (r >= 0 && json_get_bool(json_get(json_get(entry, "storages"), storage), "fenced", false))
+                        r = cutoff_run(&x, &proof, err);
+        }
+        return r;
+}
+
 /* --- for the separation of a node */
 
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,

@@ -36,3 +36,5 @@ enum {
 
 /* Makes `node`, which may be this one, try a harmless write, without activating anything. An error proves nothing. */
 int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err);
+/* The storage has a new LUN: all nodes register their keys there, and it refuses those that the others refuse. */
+int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err);

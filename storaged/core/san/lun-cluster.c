@@ -13,6 +13,9 @@
 #include "core/nodes/everywhere.h"
 #include "core/san/lun-storages.h"
 #include "core/san/lun-summary.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/nodes/fenced.h"
 #include "core/san/lun.h"
 #include "wire/json-rows.h"
 
@@ -305,4 +308,39 @@ int job_luns(Job *j, const char *wwid, unsigned flags, json_object **ret, struct
                 return err->code;
         luns_cluster_query(job_get_core(j), wwid, flags, job_call_on_reply, call);
         return job_call_wait(call, NULL, NULL, ret, err);
+}
+
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+int job_list_absent(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
+        AUTO_JSON *fenced = NULL;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (size_t i = 0; i < n; i++)
+                if (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0)
+                        return error_oom(err);
+        r = offline.n > 0 ? job_aside(j, load_fenced, &fenced, err) : 0;
+        for (size_t i = 0; r >= 0 && i < offline.n; i++) {
+                if (!fenced_has(fenced, offline.items[i]))
+                        continue;
+                job_log(j, "node %s is left out: it is offline and fenced", offline.items[i]);
+                r = strlist_adds(ret, offline.items[i]) < 0 ? error_oom(err) : 0;
+        }
+        return r;
+}
+
+void luns_drop_nodes(json_object *matrix, const StrList *names)
+{
+        json_object *nodes = json_get(matrix, "nodes");
+
+        for (size_t i = json_count_rows(nodes); i-- > 0;)
+                if (strlist_has(names, json_get_string(json_get_row(nodes, i), "node") ?: ""))
+                        (void) json_object_array_del_idx(nodes, i, 1);
 }

@@ -15,6 +15,10 @@ void luns_cluster_query(Core *c, const char *wwid, unsigned flags, reply_fn fn, 
 int job_luns(Job *j, const char *wwid, unsigned flags, json_object **ret, struct storaged_error *err);
 /* Makes that answer from the nodes' inventories. Pure; new reference, NULL: out of memory. */
 json_object *luns_merge(const NodeAnswer *answers, size_t n, const char *wwid);
+/* Appends the members that are offline and fenced. They read all LUNs anew at the boot that unfencing requires. */
+int job_list_absent(Job *j, StrList *ret, struct storaged_error *err);
+/* Removes such nodes from an answer of job_luns(). */
+void luns_drop_nodes(json_object *matrix, const StrList *names);
 
 /* --- lun-merge.c */
 

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
 #include "core/san/vg.h"
 #include "wire/json-rows.h"
@@ -23,8 +24,9 @@ static int find_nodes(json_object *matrix, json_object *lun, StrList *ret, struc
 
                 if (!json_get_bool(node, "online", false))
                         return error_set(err, -EHOSTDOWN,
-                                         "node %s can't be reached: %s; a LUN is resized on all nodes or on none", name,
-                                         json_get_string(node, "error"));
+                                         "node %s can't be reached: %s; a LUN is resized on all nodes or on none: "
+                                         "start that node, or fence it",
+                                         name, json_get_string(node, "error"));
                 if (json_get(node, "doubt"))
                         return error_set(err, -EAGAIN, "node %s can't tell the state of the LUN: %s", name,
                                          json_get_string(node, "doubt"));
@@ -123,7 +125,7 @@ static int add_partition_advice(Job *j, json_object *lun, json_object *result)
 
 static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, absent = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *matrix = NULL;
         json_object *lun = NULL;
@@ -131,7 +133,8 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         int r;
 
         job_plan(j, (const char *const[]) { "rescan", "map", "pv", NULL });
-        r = lun_job_read(j, l, &matrix, &lun, err);
+        r = lun_job_read(j, l, &matrix, &lun, err) ?: job_list_absent(j, &absent, err);
+        luns_drop_nodes(matrix, &absent);
         if (r >= 0)
                 r = find_nodes(matrix, lun, &nodes, err);
         if (r < 0)

@@ -15,6 +15,7 @@
 #include "base/str.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/fencing/cutoff.h"
 #include "core/pve/host.h"
 #include "core/san/host-id.h"
 #include "core/san/lun-cluster.h"
@@ -32,7 +33,8 @@ struct Vg {
         enum vg_work work;
         char *name, *wwid, *locking, *wipe;
         uint32_t n_paths;
-        StrList nodes;        /* all members, this one first */
+        StrList nodes;        /* the members that take part, this one first */
+        StrList absent;       /* the others */
         char **devices;       /* of the LUN on each node; NULL: not known */
         unsigned *host_ids;   /* of each node at sanlock; 0: none */
         Fence fence;          /* for host_ids */
@@ -41,11 +43,13 @@ struct Vg {
 };
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
-static int act(Job *j, JobAction *a, Answers *ret, struct storaged_error *err)
+static int act(Job *j, const Vg *v, JobAction *a, Answers *ret, struct storaged_error *err)
 {
         int r;
 
         a->type = "lvm";
+        if (!a->node && v->absent.n > 0)
+                a->nodes = (const char *const *) v->nodes.items;
         r = job_act(j, a, ret, err);
         for (size_t i = 0; i < ret->n; i++) {
                 const NodeAnswer *answer = &ret->items[i];
@@ -84,6 +88,7 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
 
         if (r < 0)
                 return r;
+        luns_drop_nodes(matrix, &v->absent);
         if (vg_check_lun(matrix, v->wwid, &needs, ret_is_open, &reasons) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (reasons.len > 0)
@@ -143,7 +148,7 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
         a.args[0] = (struct storaged_pair) { "locking", v->locking };
         if (v->work == VG_CREATE) /* a question of its own would cost each node the start of a worker */
                 a.args[1] = (struct storaged_pair) { "vgname", v->name };
-        r = act(j, &a, &answers, err);
+        r = act(j, v, &a, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++) {
                 const NodeAnswer *answer = &answers.items[i];
 
@@ -161,7 +166,7 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
 static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
 {
         JobAction a = { .action = "vg-info", .is_question = true, .args = { { "vgname", v->name } } };
-        int r = act(j, &a, ret, err);
+        int r = act(j, v, &a, ret, err);
 
         for (size_t i = 0; r >= 0 && i < ret->n; i++)
                 if (ret->items[i].is_local) {
@@ -320,7 +325,7 @@ static int change(Job *j, const Vg *v, size_t i, const char *action, const char 
 
         (void) snprintf(id, sizeof(id), "%u", v->host_ids[i]);
         job_log(j, "%s on node %s", action, a.node);
-        r = act(j, &a, &answers, err);
+        r = act(j, v, &a, &answers, err);
         job_undo(j); /* from now on a stop has no effect: a group that only some nodes can use helps nobody */
         return r;
 }
@@ -342,8 +347,10 @@ static int start_locks(Job *j, const Vg *v, size_t first, struct storaged_error 
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = change_each(j, v, first, "lock-start", err);
 
+        if (r >= 0 && v->absent.n > 0 && !str_eq(v->locking, "none"))
+                job_log(j, "run `pvesm vg start %s` when all nodes are back", v->name);
         /* A node of 0.2.0 lacks the action; only `vg start` gets this far with one. */
-        if (r >= 0 && !str_eq(v->locking, "none") && pve_is_host(v->core) && act(j, &setup, &answers, err) < 0)
+        if (r >= 0 && !str_eq(v->locking, "none") && pve_is_host(v->core) && act(j, v, &setup, &answers, err) < 0)
                 job_log(j, "warning: %s", err->text);
         return r;
 }
@@ -414,6 +421,21 @@ static int create(Job *j, Vg *v, struct storaged_error *err)
         return r < 0 ? r : job_vg_start_new(j, v, err);
 }
 
+static int extend_fencing(Job *j, const Vg *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = find_storages(v->core->config, v->name, &storages, &why);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = job_cutoff_extend(j, storages.items[i], &why);
+        return r < 0 ? error_set(err, r,
+                                 "LUN %s was added to volume group \"%s\", but may not refuse fenced nodes (%.600s): "
+                                 "run `pvesm fence` for them again",
+                                 v->wwid, v->name, why.text)
+                     : 0;
+}
+
 static int extend(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(vg_unlock) VgLocks locks = { 0 };
@@ -423,7 +445,10 @@ static int extend(Job *j, Vg *v, struct storaged_error *err)
                 r = check_lun_again(j, v, err);
         if (r >= 0)
                 r = job_lock_vg(j, v->name, &locks, err);
-        return r < 0 ? r : change(j, v, 0, "vg-extend", NULL, v->wipe, err);
+        if (r >= 0)
+                r = change(j, v, 0, "vg-extend", NULL, v->wipe, err);
+        vg_unlock(&locks);
+        return r < 0 ? r : extend_fencing(j, v, err);
 }
 
 static int reduce(Job *j, Vg *v, struct storaged_error *err)
@@ -522,19 +547,34 @@ static int accept_group(Job *j, Vg *v, struct storaged_error *err)
 static const struct {
         const char *task;
         int (*run)(Job *j, Vg *v, struct storaged_error *err);
+        bool skips_absent;
 } works[] = {
-        [VG_CREATE] = { "vgcreate", create },       [VG_EXTEND] = { "vgextend", extend },
+        [VG_CREATE] = { "vgcreate", create, true }, [VG_EXTEND] = { "vgextend", extend, true },
         [VG_REDUCE] = { "vgreduce", reduce },       [VG_DESTROY] = { "vgdestroy", destroy },
-        [VG_CONVERT] = { "vgconvert", convert },    [VG_START] = { "vgstart", start },
+        [VG_CONVERT] = { "vgconvert", convert },    [VG_START] = { "vgstart", start, true },
         [VG_ACCEPT] = { "vgaccept", accept_group },
 };
+
+static int skip_absent(Job *j, Vg *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList all = v->nodes;
+        int r = job_list_absent(j, &v->absent, err);
+
+        v->nodes = STRLIST_INIT;
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!strlist_has(&v->absent, all.items[i]) && strlist_adds(&v->nodes, all.items[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
 
 static int vg_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Vg *v = data;
-        int r = works[v->work].run(j, v, err);
+        int r = works[v->work].skips_absent ? skip_absent(j, v, err) : 0;
 
         (void) ret;
+        if (r >= 0)
+                r = works[v->work].run(j, v, err);
         if (v->wwid)
                 luns_touch(v->core, "");
         return r;
@@ -551,6 +591,7 @@ void vg_free(void *data)
         free(v->devices);
         free(v->host_ids);
         strlist_deinit(&v->nodes);
+        strlist_deinit(&v->absent);
         fence_deinit(&v->fence);
         free(v->name);
         free(v->wwid);
