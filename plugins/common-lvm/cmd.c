@@ -271,7 +271,7 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
 int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const char *restarted = c->vg;
+        const char *restarted = c->vg, *options = c->skips_global ? "--lockopt nowait,skipgl " : "--lockopt nowait ";
         int r = c->uses_sanlock ? sanlock_forget_dropped(c->pin.host, vg, err) : 0;
 
         if (r < 0)
@@ -286,7 +286,7 @@ int lvm_cmd_start_locks(LvmCmd *c, const char *vg, unsigned wait_s, struct stora
         c->vg = NULL; /* avoids recursion: lvm_cmd() would start the locks */
         for (int i = 0; i < START_TRIES; i++) {
                 r = lvm_cmd(c, "start the locks of its volume group", &why, "vgchange --lock-start %s%s",
-                            c->uses_sanlock ? "--lockopt nowait " : "", vg);
+                            c->uses_sanlock ? options : "", vg);
                 if (r == 0 || !strstr(why.text, "invalid parameters for sanlock"))
                         break;
                 (void) poll(NULL, 0, START_PAUSE_MSEC);

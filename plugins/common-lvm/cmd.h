@@ -18,6 +18,7 @@ typedef struct LvmCmd {
         bool is_hosts;      /* use only the host's configuration: to find out or change what the host's own LVM does */
         bool uses_dlm;      /* the group is known to be shared by DLM */
         bool uses_sanlock;  /* or by sanlock */
+        bool skips_global;  /* when it starts sanlock's locks: asking for the global lock would give it to DLM */
         bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         bool skips_locks;   /* for reports only: take no lock, not even the local ones */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */

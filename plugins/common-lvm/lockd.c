@@ -17,6 +17,8 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/str.h"
+
 #define END "\n##\n"
 #define ANSWER_MAX 4096
 #define NO_LOCKSPACE (-210) /* lvmlockd's ENOLS */
@@ -36,14 +38,16 @@ static int lockd_connect(void)
 }
 
 /* *ret: op_result. */
-static int ask(const char *request, const char *vg, const char *mode, long *ret)
+static int ask_with_answer(const char *request, const char *vg, const char *mode, char answer[static ANSWER_MAX],
+                           long *ret)
 {
         AUTO(closep) int fd = lockd_connect();
-        char text[512], answer[ANSWER_MAX] = "";
+        char text[512];
         const char *result;
         size_t n = 0;
         int len;
 
+        answer[0] = '\0';
         if (fd < 0)
                 return fd;
         len = snprintf(text, sizeof(text), "request = \"%s\"\ncmd = \"storaged\"\npid = %d\n%s%s%s%s%s%s" END, request,
@@ -53,8 +57,8 @@ static int ask(const char *request, const char *vg, const char *mode, long *ret)
                 return -ENAMETOOLONG;
         if (send(fd, text, (size_t) len, MSG_NOSIGNAL) != len)
                 return -EIO;
-        while (n < sizeof(answer) - 1 && !strstr(answer, END)) {
-                ssize_t got = recv(fd, answer + n, sizeof(answer) - 1 - n, 0);
+        while (n < ANSWER_MAX - 1 && !strstr(answer, END)) {
+                ssize_t got = recv(fd, answer + n, ANSWER_MAX - 1 - n, 0);
 
                 if (got <= 0)
                         return got < 0 ? -errno : -EPIPE;
@@ -66,6 +70,13 @@ static int ask(const char *request, const char *vg, const char *mode, long *ret)
                 return -EPROTO;
         *ret = strtol(result + strlen("op_result = "), NULL, 10);
         return 0;
+}
+
+static int ask(const char *request, const char *vg, const char *mode, long *ret)
+{
+        char answer[ANSWER_MAX];
+
+        return ask_with_answer(request, vg, mode, answer, ret);
 }
 
 static int ask_for(const char *request, const char *vg, const char *what, long fine, struct storaged_error *err)
@@ -121,6 +132,40 @@ int lockd_check_alone(const char *vg, struct storaged_error *err)
         if (ask("busy_vg", vg, NULL, &result) == 0 && result == -EBUSY)
                 return error_set(err, -EBUSY, "volume group \"%s\": its locks are not stopped on other hosts", vg);
         return ask_for("busy_vg", vg, "look for other hosts", 0, err);
+}
+
+/* The lockspace lvm_global looks like that of a group. The thread that answers running_lm also frees lockspaces. */
+bool lockd_leave_global(void)
+{
+        char answer[ANSWER_MAX];
+        long result = 0;
+
+        (void) ask("stop_vg", "global", NULL, &result);
+        (void) ask("running_lm", NULL, NULL, &result);
+        return ask_with_answer("lock_vg", "global", "un", answer, &result) == 0 && strstr(answer, "NO_LOCKSPACES");
+}
+
+const char *lockd_get_fixed_manager(void)
+{
+        AUTO(closep) int fd = lockd_connect();
+        AUTO(fclosep) FILE *f = NULL;
+        AUTO(freep) char *word = NULL;
+        struct ucred peer;
+        socklen_t len = sizeof(peer);
+        size_t size = 0;
+        char path[64];
+
+        if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
+                return NULL;
+        (void) snprintf(path, sizeof(path), "/proc/%d/cmdline", (int) peer.pid);
+        f = fopen(path, "re");
+        while (f && getdelim(&word, &size, '\0', f) > 0) { /* no other option has these values */
+                const char *value = str_skip(word, "--gl-type=") ?: str_skip(word, "-g") ?: word;
+
+                if (str_eq(value, "dlm") || str_eq(value, "sanlock"))
+                        return str_eq(value, "dlm") ? "dlm" : "sanlock";
+        }
+        return NULL;
 }
 
 int lockd_drop(const char *vg, struct storaged_error *err)

@@ -26,3 +26,7 @@ int lockd_enable_global(const char *vg, struct storaged_error *err);
 int lockd_check_alone(const char *vg, struct storaged_error *err);
 /* Releases all locks of the volume group. Before that, make sure that this node no longer writes to it. */
 int lockd_drop(const char *vg, struct storaged_error *err);
+/* Begins to leave DLM's global lockspace. True once lvmlockd has no lockspace at all. */
+bool lockd_leave_global(void);
+/* The lock manager to which its option --gl-type ties the global lock; NULL: that of its first lockspace. */
+const char *lockd_get_fixed_manager(void);

@@ -144,6 +144,10 @@ static int check_locking(Act *a)
         int r = locks_check(a->host, locking(a), &a->answer, a->err);
         Vg v = { 0 };
 
+        if (r == 0 && !a->answer)
+                a->answer = json_object_new_object();
+        if (r == 0 && locks_add_rivals(a->host, locking(a), a->answer) < 0)
+                return error_set(a->err, -ENOMEM, "out of memory");
         if (r < 0 || !a->vg)
                 return r;
         a->cmd.pin.host = NULL; /* any group of that name counts */
@@ -152,8 +156,6 @@ static int check_locking(Act *a)
         vg_deinit(&v);
         if (r < 0 && r != -ENOENT)
                 return error_set(a->err, r, "%s", none.text);
-        if (!a->answer)
-                a->answer = json_object_new_object();
         (void) json_object_object_add(a->answer, "exists", json_object_new_boolean(r == 0));
         return 0;
 }
@@ -180,6 +182,8 @@ static int vg_create(Act *a)
                 r = make_empty(a, device, arg(a, "wipe-signature"));
         if (r < 0)
                 return r;
+        if (str_eq(locking(a), "sanlock"))
+                (void) locks_leave_dlm(a->vg);
         r = lvm_cmd(&a->cmd, "create the volume group", a->err,
                     "vgcreate -qq %s%s --metadatasize " METADATA_SIZE " --setautoactivation n %s %s",
                     is_shared ? "--locktype " : "", is_shared ? locking(a) : "", a->vg, device);

@@ -8,6 +8,7 @@
 #include "lvm/locks/dlm.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,9 @@
 #include <libdlmcontrol.h>
 
 #include "base/str.h"
+
+#define DLM_LOCKSPACE_PREFIX "/sys/kernel/dlm/lvm_"
+#define DLM_GLOBAL_LOCKSPACE DLM_LOCKSPACE_PREFIX "global"
 
 static void explain(const struct dlmc_change *c, char *ret, size_t size)
 {
@@ -73,6 +77,17 @@ int dlm_check_lockspaces(const char *groups, struct storaged_error *err)
                                          all[i].name);
         }
         return 0;
+}
+
+int dlm_list_groups(StrList *ret)
+{
+        AUTO(globfree) glob_t found = { 0 };
+        int r = glob(DLM_LOCKSPACE_PREFIX "*", 0, NULL, &found) == GLOB_NOSPACE ? -ENOMEM : 0;
+
+        for (size_t i = 0; r >= 0 && i < found.gl_pathc; i++)
+                if (!str_eq(found.gl_pathv[i], DLM_GLOBAL_LOCKSPACE))
+                        r = strlist_adds(ret, found.gl_pathv[i] + strlen(DLM_LOCKSPACE_PREFIX));
+        return r;
 }
 
 int dlm_report_fenced(const char *node_id, struct storaged_error *err)

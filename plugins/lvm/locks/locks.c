@@ -19,8 +19,11 @@
 #include <storaged/cleanup.h>
 
 #include "common-lvm/lockd.h"
+#include "common-lvm/sanlock.h"
 #include "lvm/locks/cutoff.h"
+#include "lvm/locks/dlm.h"
 #include "lvm/locks/lvmlocal.h"
+#include "wire/json-rows.h"
 
 #define CUT_OFF_PROGRAM "storaged-cut-off" /* in the directory of the worker */
 #define SANLOCK_SOCKET "/run/sanlock/sanlock.sock"
@@ -28,6 +31,7 @@
 /* sanlock notices at its next renewal that others have left: every 20 s by default. */
 #define LEAVE_TRIES 240
 #define LEAVE_PAUSE_MSEC 500
+#define GLOBAL_TRIES 60
 #define START_WAIT_S 600
 
 static int need_daemon(const struct storaged_host *host, bool is_there, const char *locking, const char *what,
@@ -64,6 +68,25 @@ int locks_check(const struct storaged_host *host, const char *locking, json_obje
         return 0;
 }
 
+int locks_add_rivals(const struct storaged_host *host, const char *locking, json_object *answer)
+{
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
+        const char *fixed;
+        int r = 0;
+
+        if (str_eq(locking, "none"))
+                return 0;
+        if (str_eq(locking, "sanlock"))
+                r = dlm_list_groups(&groups);
+        else if (access(SANLOCK_SOCKET, F_OK) == 0)
+                (void) sanlock_list_groups(host, &groups);
+        for (size_t i = 0; r >= 0 && i < groups.n; i++)
+                r = json_push(json_ensure(answer, "rivals", json_object_new_array),
+                              json_object_new_string(groups.items[i]));
+        fixed = lockd_get_fixed_manager();
+        return r < 0 || str_eq(fixed, locking) ? r : json_add_string(answer, "fixed", fixed);
+}
+
 static int find_program(char *ret, size_t size)
 {
         char own[PATH_MAX];
@@ -97,18 +120,51 @@ int locks_configure(const struct storaged_host *host, unsigned host_id, struct s
         return r < 0 ? r : lvmlocal_write(LVMLOCAL_FILE, host_id, *program && !global.has_kill ? program : NULL, err);
 }
 
+static json_object *groups_in(json_object *report)
+{
+        return json_object_object_get(json_object_array_get_idx(json_object_object_get(report, "report"), 0), "vg");
+}
+
+/* Whether this node sees no other group with locks. */
+static bool is_only_with_locks(const char *vg)
+{
+        LvmCmd all = { .what = vg, .is_unlocked = true };
+        AUTO_JSON *report = NULL;
+
+        if (lvm_cmd_report(&all, "find another volume group with locks", &report, NULL,
+                           "vgs --shared --reportformat json -o vg_name -S vg_lock_type=sanlock||vg_lock_type=dlm") < 0)
+                return false;
+        JSON_EACH (row, groups_in(report))
+                if (!str_eq(json_get_string(row, "vg_name"), vg))
+                        return false;
+        return true;
+}
+
+/* lvmlockd chooses the manager of the global lock anew only when it has no lockspace, and prefers DLM if that runs. */
+bool locks_leave_dlm(const char *vg)
+{
+        if (access(DLM_DEVICE, F_OK) < 0 || lockd_get_fixed_manager() || lockd_try_lock(vg) != LOCKD_STOPPED ||
+            !is_only_with_locks(vg))
+                return false;
+        for (int i = 0; i < GLOBAL_TRIES; i++) {
+                if (lockd_leave_global())
+                        return true;
+                (void) poll(NULL, 0, LEAVE_PAUSE_MSEC);
+        }
+        return false;
+}
+
 int locks_start(const struct storaged_host *host, LvmCmd *c, const char *vg, struct storaged_error *err)
 {
         int r = need_daemon(host, lockd_is_running(), "shared", "lvmlockd", err);
 
         if (r == 0 && c->host_id)
                 r = locks_configure(host, c->host_id, err);
-        return r < 0 ? r : lvm_cmd_start_locks(c, vg, START_WAIT_S, err);
-}
-
-static json_object *groups_in(json_object *report)
-{
-        return json_object_object_get(json_object_array_get_idx(json_object_object_get(report, "report"), 0), "vg");
+        if (r < 0)
+                return r;
+        c->skips_global = c->uses_sanlock && locks_leave_dlm(vg);
+        r = lvm_cmd_start_locks(c, vg, START_WAIT_S, err);
+        return r == 0 && c->skips_global && !lockd_has_global() ? lockd_enable_global(vg, err) : r;
 }
 
 /* Moves the global lock to another sanlock group whose locks are started here. Without one, nobody needs it. */
@@ -218,28 +274,14 @@ static int leave_sanlock(const struct storaged_host *host, LvmCmd *c, const char
         return keep_global(host, c, vg, &has_global, err) ?: r;
 }
 
-/* There is no global lock before the first group with sanlock, which gets it. */
-static bool is_first_with_sanlock(const LvmCmd *c)
-{
-        LvmCmd all = { .what = c->what, .is_unlocked = true };
-        json_object *report = NULL, *rows;
-        bool is_first;
-
-        if (lockd_has_global() ||
-            lvm_cmd_report(&all, "find another volume group with sanlock", &report, NULL,
-                           "vgs --shared --reportformat json -o vg_name -S vg_lock_type=sanlock") < 0)
-                return false;
-        rows = groups_in(report);
-        is_first = rows && json_object_array_length(rows) == 0;
-        json_object_put(report);
-        return is_first;
-}
-
 int locks_convert_vg(const struct storaged_host *host, LvmCmd *c, const char *vg, const char *from, const char *to,
                      struct storaged_error *err)
 {
         if (strcmp(from, "sanlock") == 0 && strcmp(to, "none") == 0)
                 return leave_sanlock(host, c, vg, err);
+        /* There is no global lock before the first group with sanlock, which gets it. */
         return lvm_cmd(c, "convert the volume group", err, "vgchange -y --locktype %s%s %s", to,
-                       strcmp(to, "sanlock") == 0 && is_first_with_sanlock(c) ? " --lockopt skipgl" : "", vg);
+                       strcmp(to, "sanlock") == 0 && !lockd_has_global() && is_only_with_locks(vg) ? " --lockopt skipgl"
+                                                                                                   : "",
+                       vg);
 }

@@ -17,6 +17,13 @@ int locks_check(const struct storaged_host *host, const char *locking, json_obje
  * settings.
  */
 int locks_configure(const struct storaged_host *host, unsigned host_id, struct storaged_error *err);
+/*
+ * Adds what keeps the global lock with the other lock manager to such an answer: "rivals", the groups that use it, and
+ * "fixed", its name if lvmlockd is tied to it.
+ */
+int locks_add_rivals(const struct storaged_host *host, const char *locking, json_object *answer);
+/* Before this group begins to use sanlock: takes the global lock from DLM, unless another group needs that. */
+bool locks_leave_dlm(const char *vg);
 /* Starts the locks, and waits until they are ready. */
 int locks_start(const struct storaged_host *host, LvmCmd *c, const char *vg, struct storaged_error *err);
 /*

@@ -25,8 +25,10 @@
 #include "core/storage/call-lock.h"
 #include "core/storage/definition.h"
 #include "core/volume/managed.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 #include "wire/wwid.h"
+
+#define SANLOCK_VOLUME_MIB 256u /* the least that LVM gives the volume with the leases */
 
 struct Vg {
         Core *core;
@@ -39,7 +41,8 @@ struct Vg {
         unsigned *host_ids;   /* of each node at sanlock; 0: none */
         Fence fence;          /* for host_ids */
         bool is_open;         /* some process had the LUN open when it was checked */
-        bool has_other_locks; /* the group had a lock manager when it was checked, but not `locking` */
+        char old_locking[16]; /* when the group was checked */
+        uint64_t free_bytes;  /* likewise */
 };
 
 /* An action of the LVM plugin. Its errors name the group, but not always the node. */
@@ -131,6 +134,23 @@ const char *vg_get_default_locking(const Core *c)
         return n < 2 ? "none" : access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock";
 }
 
+/* LVM has one global lock, so all groups need the same lock manager. */
+static int check_rivals(const Vg *v, const NodeAnswer *answer, struct storaged_error *err)
+{
+        const char *fixed = json_get_string(answer->data, "fixed");
+
+        JSON_EACH (group, json_get(answer->data, "rivals"))
+                if (!str_eq(json_object_get_string(group), v->name))
+                        return error_set(err, -EBUSY,
+                                         "node %s: volume group \"%s\" has another lock manager than %s, and LVM can "
+                                         "use only one: convert that group to --locking none first",
+                                         answer->node, json_object_get_string(group), v->locking);
+        return fixed ? error_set(err, -EBUSY,
+                                 "node %s: lvmlockd runs with --gl-type %s: restart it without that option to use %s",
+                                 answer->node, fixed, v->locking)
+                     : 0;
+}
+
 static int check_locking(Job *j, void *data, struct storaged_error *err)
 {
         JobAction a = { .action = "lock-check", .is_question = true };
@@ -155,6 +175,8 @@ static int check_locking(Job *j, void *data, struct storaged_error *err)
                 if (v->work == VG_CREATE && json_get_bool(answer->data, "exists", false))
                         return error_set(err, -EEXIST, "node %s: volume group \"%s\" exists already", answer->node,
                                          v->name);
+                if (v->work != VG_START)
+                        r = check_rivals(v, answer, err);
                 for (size_t k = 0; k < v->nodes.n; k++)
                         if (str_eq(v->nodes.items[k], answer->node))
                                 v->host_ids[k] = (unsigned) json_get_uint(answer->data, "host_id", 0);
@@ -172,7 +194,8 @@ static int see_group(Job *j, Vg *v, Answers *ret, struct storaged_error *err)
                 if (ret->items[i].is_local) {
                         const char *locking = json_get_string(ret->items[i].data, "locking");
 
-                        v->has_other_locks = locking && !str_eq(locking, "none") && !str_eq(locking, v->locking);
+                        (void) snprintf(v->old_locking, sizeof(v->old_locking), "%s", locking ?: "none");
+                        v->free_bytes = json_get_uint(ret->items[i].data, "free", UINT64_MAX);
                         if (!v->locking)
                                 v->locking = strdup(locking ? locking : "none");
                         r = v->locking ? 0 : error_set(err, -ENOMEM, "out of memory");
@@ -206,6 +229,17 @@ static int check_unused(Job *j, Vg *v, bool must_be_empty, struct storaged_error
                                          answers.items[i].node);
         }
         return r;
+}
+
+static int check_room(const Vg *v, struct storaged_error *err)
+{
+        if (!str_eq(v->locking, "sanlock") || str_eq(v->old_locking, "sanlock") ||
+            v->free_bytes >> 20 >= SANLOCK_VOLUME_MIB)
+                return 0;
+        return error_set(err, -ENOSPC,
+                         "volume group \"%s\" has %u MiB free, and sanlock needs %u MiB for its leases: free a volume, "
+                         "or extend the group",
+                         v->name, (unsigned) (v->free_bytes >> 20), SANLOCK_VOLUME_MIB);
 }
 
 static int find_storages(const Config *config, const char *vg, StrList *ret, struct storaged_error *err)
@@ -318,7 +352,7 @@ static int change(Job *j, const Vg *v, size_t i, const char *action, const char 
                         .node = v->nodes.items[i],
                         .args = { { "vgname", v->name },
                                   { "device", v->devices[i] },
-                                  { "host-id", v->host_ids[i] ? id : NULL },
+                                  { "host-id", v->host_ids[i] && !str_eq(action, "lock-stop") ? id : NULL },
                                   { "locking", locking },
                                   { "wipe-signature", wipe } } };
         int r;
@@ -474,32 +508,41 @@ static int destroy(Job *j, Vg *v, struct storaged_error *err)
         return r < 0 ? r : change(j, v, 0, "vg-destroy", NULL, NULL, err);
 }
 
-/* LVM drops a group's locks only on the last node that has them, and goes to another lock manager only from none. */
-static int drop_locks(Job *j, const Vg *v, struct storaged_error *err)
+/* After a conversion has failed. `is_dropped`: the group has no locks now. */
+static void restore_locks(Job *j, Vg *v, bool is_dropped)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+
+        memset(v->host_ids, 0, v->nodes.n * sizeof(*v->host_ids)); /* they are for the new lock manager */
+        if (is_dropped && change(j, v, 0, "vg-convert", v->old_locking, NULL, &why) < 0) {
+                job_log(j, "warning: volume group %s has no locks now: %s", v->name, why.text);
+                return;
+        }
+        for (size_t i = 0; i < v->nodes.n; i++)
+                if (change(j, v, i, "lock-start", NULL, NULL, &why) < 0)
+                        job_log(j, "warning: %s", why.text);
+}
+
+/* LVM drops a group's locks only on the last node that has them, and goes to another lock manager only from none. */
+static int change_locking(Job *j, Vg *v, struct storaged_error *err)
+{
+        bool is_dropped;
         int r = 0;
 
+        if (str_eq(v->old_locking, "none") || str_eq(v->old_locking, v->locking))
+                return change(j, v, 0, "vg-convert", v->locking, NULL, err);
         for (size_t i = 1; r >= 0 && i < v->nodes.n; i++)
                 r = change(j, v, i, "lock-stop", NULL, NULL, err);
         if (r >= 0)
                 r = change(j, v, 0, "vg-convert", "none", NULL, err);
-        for (size_t i = 0; r < 0 && i < v->nodes.n; i++)
-                if (change(j, v, i, "lock-start", NULL, NULL, &why) < 0)
-                        job_log(j, "warning: %s", why.text);
+        is_dropped = r >= 0;
+        if (is_dropped && !str_eq(v->locking, "none"))
+                r = change(j, v, 0, "vg-convert", v->locking, NULL, err);
+        if (r < 0)
+                restore_locks(j, v, is_dropped);
+        else if (str_eq(v->locking, "sanlock"))
+                job_log(j, "before the next boot, disable dlm on all nodes, or give lvmlockd --gl-type sanlock");
         return r;
-}
-
-static int change_locking(Job *j, const Vg *v, struct storaged_error *err)
-{
-        if (v->has_other_locks) {
-                int r = drop_locks(j, v, err);
-
-                if (r < 0 || str_eq(v->locking, "none"))
-                        return r;
-                job_log(j, "volume group %s has no locks until the next step succeeds", v->name);
-        }
-        return change(j, v, 0, "vg-convert", v->locking, NULL, err);
 }
 
 static int convert(Job *j, Vg *v, struct storaged_error *err)
@@ -510,7 +553,7 @@ static int convert(Job *j, Vg *v, struct storaged_error *err)
         if (r >= 0)
                 r = job_lock_vg(j, v->name, &locks, err);
         if (r >= 0)
-                r = check_unused(j, v, false, err);
+                r = check_unused(j, v, false, err) ?: check_room(v, err);
         if (r >= 0)
                 r = assign_host_ids(j, v, err);
         if (r >= 0)

@@ -128,9 +128,13 @@ static void leaving_dlm(void **state)
         (void) state;
         info[0] = ",\"locking\":\"dlm\"";
         assert_string_equal(run(VG_CONVERT, "vg2"), "OK");
-        assert_contains(play->calls.data, "n2 lock-stop host-id=7 vgname=vg2\n"
+        assert_contains(play->calls.data, "n2 lock-stop vgname=vg2\n"
                                           "n1 vg-convert host-id=1 locking=none vgname=vg2\n"
                                           "n1 vg-convert host-id=1 locking=sanlock vgname=vg2\n");
+        nodes_refuse = "n1 vg-convert host-id=1 locking=sanlock";
+        assert_contains(nodes_run(begin), "played");
+        assert_contains(play->calls.data, "n1 vg-convert locking=dlm vgname=vg2\nn1 lock-start vgname=vg2\n");
+        nodes_refuse = NULL;
         call.locking = "none";
         assert_string_equal(nodes_run(begin), "OK");
         assert_null(strstr(play->calls.data, "lock-start"));
@@ -221,6 +225,10 @@ static void refused_by_checks(void **state)
         assert_contains(run(VG_CONVERT, "vg1"), "volume vm-1 is active on node n2");
         assert_false(has_changed());
         assert_string_equal(run(VG_START, "vg1"), "OK");
+        info[0] = ",\"locking\":\"dlm\",\"free\":267386880";
+        info[1] = NULL;
+        assert_contains(run(VG_CONVERT, "vg1"), "has 255 MiB free");
+        assert_false(has_changed());
         info[1] = ",\"missing\":1";
         assert_contains(run(VG_DESTROY, "vg2"), "node n2 lacks a LUN");
         assert_false(has_changed());
