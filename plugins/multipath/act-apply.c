@@ -27,6 +27,7 @@
 
 #define DROP_IN "storaged.conf"
 #define DROP_IN_OVERRIDES "storaged-overrides.conf"
+#define DROP_IN_RECHECK "storaged-recheck.conf"
 #define RECONFIGURE_MS 30000
 #define FILE_MAX (1u << 20)
 #define TOOL_DEADLINE_MS 15000
@@ -140,7 +141,7 @@ static int is_hand_file(const struct dirent *e)
         size_t n = strlen(e->d_name);
 
         return n > 5 && strcmp(e->d_name + n - 5, ".conf") == 0 && strcmp(e->d_name, DROP_IN) != 0 &&
-               strcmp(e->d_name, DROP_IN_OVERRIDES) != 0;
+               strcmp(e->d_name, DROP_IN_OVERRIDES) != 0 && strcmp(e->d_name, DROP_IN_RECHECK) != 0;
 }
 
 /* Reads the files in multipathd's order; later settings win. */
@@ -348,16 +349,21 @@ static bool is_same(const char *a, const char *b)
         return a == b || (a && b && strcmp(a, b) == 0);
 }
 
+static void make_directory(const Act *a, char ret[static PATH_MAX])
+{
+        file_path(a, "/etc/multipath", ret);
+        (void) mkdir(ret, 0755);
+        file_path(a, "/etc/multipath/conf.d", ret);
+        (void) mkdir(ret, 0755);
+}
+
 static int replace_files(Apply *p, bool *ret_changed)
 {
         char conf_path[PATH_MAX], overrides_path[PATH_MAX], dir[PATH_MAX];
         AUTO(freep) char *old_conf = NULL, *old_overrides = NULL;
         int r;
 
-        file_path(p->act, "/etc/multipath", dir);
-        (void) mkdir(dir, 0755);
-        file_path(p->act, "/etc/multipath/conf.d", dir);
-        (void) mkdir(dir, 0755);
+        make_directory(p->act, dir);
         (void) snprintf(conf_path, sizeof(conf_path), "%.4000s/%s", dir, DROP_IN);
         (void) snprintf(overrides_path, sizeof(overrides_path), "%.4000s/%s", dir, DROP_IN_OVERRIDES);
         r = text_read(conf_path, FILE_MAX, &old_conf);
@@ -505,32 +511,55 @@ static int apply(Apply *p)
         return 0;
 }
 
+static void apply_deinit(Apply *p)
+{
+        cfg_deinit(&p->cfg);
+        free(p->hand.keys);
+        free(p->hand.values);
+        free(p->conf);
+        free(p->overrides);
+}
+
+/*
+ * Without recheck_wwid, a path that comes back gets the writes although its LUN number now belongs to another LUN. It
+ * can't be set for one LUN. The drop-in of multipath.cfg has it, too.
+ */
+int act_enable_recheck(Act *a)
+{
+        AUTO_JSON *ignored = json_object_new_array();
+        AUTO(apply_deinit) Apply p = { .act = a, .differences = ignored };
+        char dir[PATH_MAX], path[PATH_MAX], other[PATH_MAX];
+        int r;
+
+        read_hand(&p);
+        file_path(a, "/etc/multipath/conf.d/" DROP_IN, other);
+        file_path(a, "/etc/multipath/conf.d/" DROP_IN_RECHECK, path);
+        if (is_by_hand(&p, "recheck_wwid") || access(other, F_OK) == 0 || access(path, F_OK) == 0)
+                return 0;
+        make_directory(a, dir);
+        r = text_write(
+                path,
+                "# Made by storaged for the LUNs of its volume groups.\ndefaults {\n        recheck_wwid \"yes\"\n}\n");
+        if (r < 0)
+                return error_set(a->err, r, "can't write %s: %s", path, strerror(-r));
+        json_add_int(a->reply, "changed", 1);
+        return a->host->root[0] ? 0 : daemon_tell("reconfigure", RECONFIGURE_MS, a->err) ?: daemon_settle(RECONFIGURE_MS, a->err);
+}
+
 /* Checks only the syntax of both files, not the node. */
 int act_check_config(Act *a)
 {
-        Apply p = { .act = a };
-        int r = parse_config(&p);
+        AUTO(apply_deinit) Apply p = { .act = a };
 
-        if (r >= 0)
-                r = prepare_overrides(&p);
-        cfg_deinit(&p.cfg);
-        free(p.overrides);
-        return r;
+        return parse_config(&p) ?: prepare_overrides(&p);
 }
 
 int act_apply(Act *a)
 {
-        Apply p = { .act = a, .differences = json_object_new_array(), .is_real = a->host->root[0] == '\0' };
-        int r;
+        AUTO(apply_deinit) Apply p = { .act = a, .differences = json_object_new_array(), .is_real = !a->host->root[0] };
 
         json_add_new(a->reply, "added", json_object_new_array());
         json_add_new(a->reply, "pruned", json_object_new_array());
         json_add_new(a->reply, "differences", p.differences);
-        r = apply(&p);
-        cfg_deinit(&p.cfg);
-        free(p.hand.keys);
-        free(p.hand.values);
-        free(p.conf);
-        free(p.overrides);
-        return r;
+        return apply(&p);
 }

@@ -128,6 +128,9 @@ const struct storaged_action multipath_actions[] = {
           .summary = "Check a multipath configuration for the cluster",
           .flags = STORAGED_ACTION_READ,
           .params = apply_params },
+        { .name = "config-recheck",
+          .summary = "Make multipathd check the identity of each path that comes back",
+          .params = no_params },
         { .name = "config-apply",
           .summary = "Apply the cluster's multipath configuration to this node",
           .params = apply_params },
@@ -150,6 +153,7 @@ static const struct {
         { "lun-prove", act_prove },
         { "config-apply", act_apply },
         { "config-check", act_check_config },
+        { "config-recheck", act_enable_recheck },
         { "doctor", act_doctor },
         { "disks", act_disks },
 };

@@ -45,12 +45,12 @@ struct Vg {
         uint64_t free_bytes;  /* likewise */
 };
 
-/* An action of the LVM plugin. Its errors name the group, but not always the node. */
+/* An action, by default of the LVM plugin. Its errors name the group, but not always the node. */
 static int act(Job *j, const Vg *v, JobAction *a, Answers *ret, struct storaged_error *err)
 {
         int r;
 
-        a->type = "lvm";
+        a->type = a->type ?: "lvm";
         if (!a->node && v->absent.n > 0)
                 a->nodes = (const char *const *) v->nodes.items;
         r = job_act(j, a, ret, err);
@@ -389,6 +389,20 @@ static int start_locks(Job *j, const Vg *v, size_t first, struct storaged_error 
         return r;
 }
 
+/* A node of 0.3.0 lacks the action. */
+static void enable_recheck(Job *j, const Vg *v)
+{
+        JobAction a = { .type = "multipath", .action = "config-recheck" };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+
+        if (str_skip(v->devices[0] ?: "", "/dev/mapper/") && act(j, v, &a, &answers, &why) < 0)
+                job_log(j, "warning: set `recheck_wwid yes` in multipath.conf: %s", why.text);
+        for (size_t i = 0; i < answers.n; i++)
+                if (json_get_bool(answers.items[i].data, "changed", false))
+                        job_log(j, "node %s: multipath now has `recheck_wwid yes` for all LUNs", answers.items[i].node);
+}
+
 /* No volume of the storage is active, so there are no leases to take. */
 static int share_storage(Job *j, const char *id, struct storaged_error *err)
 {
@@ -443,6 +457,7 @@ int job_vg_create(Job *j, Vg *v, struct storaged_error *err)
 /* vgcreate starts this node's locks. With dlm it waits for them; sanlock takes longer than vgcreate waits. */
 int job_vg_start_new(Job *j, Vg *v, struct storaged_error *err)
 {
+        enable_recheck(j, v);
         return start_locks(j, v, str_eq(v->locking, "dlm") ? 1 : 0, err);
 }
 
@@ -482,6 +497,8 @@ static int extend(Job *j, Vg *v, struct storaged_error *err)
         if (r >= 0)
                 r = change(j, v, 0, "vg-extend", NULL, v->wipe, err);
         vg_unlock(&locks);
+        if (r >= 0)
+                enable_recheck(j, v);
         return r < 0 ? r : extend_fencing(j, v, err);
 }
 
