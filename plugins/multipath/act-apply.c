@@ -24,6 +24,8 @@
 #include "multipath/conf.h"
 #include "multipath/daemon.h"
 #include "multipath/partitions.h"
+#include "multipath/queueing.h"
+#include "wire/json-rows.h"
 
 #define DROP_IN "storaged.conf"
 #define DROP_IN_OVERRIDES "storaged-overrides.conf"
@@ -38,6 +40,7 @@ typedef struct Hand {
         size_t n, n_all;      /* n_all: keywords of all sections */
         bool has_retry_else;  /* no_path_retry is set for arrays or LUNs */
         bool has_kpartx_else; /* so is skip_kpartx */
+        StrList texts;        /* of its files */
 } Hand;
 
 typedef struct Apply {
@@ -103,7 +106,7 @@ static void read_hand_file(Apply *p, const char *path)
         if (r < 0)
                 (void) error_set(&why, r, "%s", strerror(-r));
         else if (conf)
-                r = conf_read(conf, strlen(conf), take_hand, &p->hand, &why);
+                r = strlist_adds(&p->hand.texts, conf) ?: conf_read(conf, strlen(conf), take_hand, &p->hand, &why);
         if (r < 0) {
                 (void) snprintf(text, sizeof(text), "%.200s can't be read completely: %.250s",
                                 path + strlen(p->act->host->root), why.text);
@@ -250,16 +253,35 @@ static bool is_in_overrides(const Apply *p, const char *key)
         return s.is_found;
 }
 
-/*
- * The value of no_path_retry for LUNs without their own. NULL if it is set for arrays, in multipath.conf or in the
- * cluster's overrides, because a setting for a LUN would take precedence.
- */
-static const char *get_retry(const Apply *p, char buf[static CFG_NUMBER_SIZE])
+/* `lun` NULL: it is not there, so any section for an array may be meant for it. */
+static bool has_site_retry(const Apply *p, const char *wwid, json_object *lun)
 {
-        const char *own = hand_find(&p->hand, "no_path_retry");
-        bool is_set = p->hand.has_retry_else || is_in_overrides(p, "no_path_retry");
+        const char *vendor = act_text(lun, "vendor"), *product = act_text(lun, "product");
+        bool is_set = queueing_is_set(storaged_config_get(p->act->args, "overrides"), wwid, vendor, product);
 
-        return is_set ? NULL : cfg_pick_retry(&p->cfg, own, hand_find(&p->hand, "polling_interval"), buf);
+        for (size_t i = 0; i < p->hand.texts.n; i++)
+                is_set |= queueing_is_set(p->hand.texts.items[i], wwid, vendor, product);
+        return is_set;
+}
+
+static int decide_retry(Apply *p)
+{
+        AUTO_JSON *all = NULL;
+        Cfg *c = &p->cfg;
+        int r;
+
+        p->retry = cfg_pick_retry(c, hand_find(&p->hand, "no_path_retry"), hand_find(&p->hand, "polling_interval"),
+                                  p->retry_buf);
+        if (c->n_wwids == 0 || (!p->hand.has_retry_else && !is_in_overrides(p, "no_path_retry")))
+                return 0;
+        c->has_site_retry = calloc(c->n_wwids, sizeof(*c->has_site_retry));
+        if (!c->has_site_retry)
+                return -ENOMEM;
+        r = act_collect(p->act, NULL, false, &all);
+        for (size_t i = 0; r >= 0 && i < c->n_wwids; i++)
+                c->has_site_retry[i] =
+                        has_site_retry(p, c->wwids[i], json_find_row(json_get(all, "luns"), "wwid", c->wwids[i]));
+        return r;
 }
 
 static int parse_config(Apply *p)
@@ -313,11 +335,10 @@ static int prepare(Apply *p)
         if (r < 0)
                 return r;
         read_hand(p);
-        r = decide_partitions(p);
+        r = decide_partitions(p) ?: decide_retry(p);
         if (r < 0)
                 return r;
         if (!cfg_is_empty(&p->cfg)) {
-                p->retry = get_retry(p, p->retry_buf);
                 cfg_each_default(&p->cfg, compare_default, p);
                 f = open_memstream(&p->conf, &len);
                 if (!f)
@@ -515,6 +536,7 @@ static void apply_deinit(Apply *p)
 {
         cfg_deinit(&p->cfg);
         free(p->hand.keys);
+        strlist_deinit(&p->hand.texts);
         free(p->hand.values);
         free(p->conf);
         free(p->overrides);

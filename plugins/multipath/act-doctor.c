@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The action `doctor`: a row for each problem with this node's LUNs or multipath, or a single row if there is none. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "multipath/actions.h"
+#include "multipath/daemon.h"
 #include "multipath/inventory.h"
+
+#define FAILOVER_SECONDS 60 /* what arrays may need to switch controllers */
+#define CONFIG_MS 2000
 
 static void row(Act *a, const char *severity, const char *code, const char *object, const char *action,
                 const char *summary)
@@ -64,6 +69,39 @@ static size_t check_lun(Act *a, json_object *lun)
         return n;
 }
 
+/* In seconds; 0: unknown. */
+static long read_polling_interval(const Act *a)
+{
+        static const char key[] = "\tpolling_interval ";
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *config = NULL;
+        const char *line = !a->host->root[0] && daemon_ask("show config local", CONFIG_MS, &config, &ignored) >= 0
+                                   ? strstr(config, key)
+                                   : NULL;
+
+        return line ? strtol(line + strlen(key), NULL, 10) : 0;
+}
+
+/* multipathd counts it in checks of the paths. */
+static void check_queueing_time(Act *a, json_object *luns)
+{
+        long interval = read_polling_interval(a);
+        char text[128], *end;
+
+        for (size_t i = 0; i < json_object_array_length(luns); i++) {
+                json_object *lun = json_object_array_get_idx(luns, i);
+                long seconds = strtol(act_text(lun, "queueing"), &end, 10) * interval;
+
+                if (strcmp(end, " chk") != 0 || seconds <= 0 || seconds >= FAILOVER_SECONDS)
+                        continue;
+                (void) snprintf(text, sizeof(text), "if all paths fail for more than %ld s, its guests get I/O errors",
+                                seconds);
+                row(a, "info", "MULTIPATH_SHORT_QUEUEING", act_text(lun, "wwid"),
+                    "allow the LUN in multipath.cfg of the cluster (pvesm lun allow), or raise its no_path_retry",
+                    text);
+        }
+}
+
 int act_doctor(Act *a)
 {
         AUTO_JSON *all = NULL;
@@ -92,5 +130,7 @@ int act_doctor(Act *a)
         (void) snprintf(text, sizeof(text), "%zu SAN LUNs, all paths are up", n_san);
         if (n_found == 0)
                 row(a, "ok", "LUNS", NULL, NULL, text);
+        if (n_san > 0 && !*error)
+                check_queueing_time(a, luns);
         return 0;
 }

@@ -65,6 +65,7 @@ void cfg_deinit(Cfg *c)
         free(c->pairs);
         free(c->wwids);
         free(c->maps_partitions);
+        free(c->has_site_retry);
         *c = (Cfg) { 0 };
 }
 
@@ -332,7 +333,7 @@ void cfg_render(const Cfg *c, int (*keep)(void *userdata, const char *key), void
                                 put_value(c->pairs[k].key, c->pairs[k].value, value, sizeof(value));
                                 (void) fprintf(f, "                %s \"%s\"\n", key, value);
                         }
-                if (retry && !cfg_find(c, c->wwids[i], "no-path-retry"))
+                if (retry && !(c->has_site_retry && c->has_site_retry[i]) && !cfg_find(c, c->wwids[i], "no-path-retry"))
                         (void) fprintf(f, "                no_path_retry \"%s\"\n", retry);
                 if (c->maps_partitions && !cfg_find(c, c->wwids[i], "skip-kpartx") && !cfg_find(c, "", "skip-kpartx"))
                         (void) fprintf(f, "                skip_kpartx \"%s\"\n", c->maps_partitions[i] ? "no" : "yes");

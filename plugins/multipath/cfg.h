@@ -26,6 +26,7 @@ typedef struct Cfg {
         int has_defaults;
         bool disables_policy_detection; /* set by the caller: adds the default `detect_pgpolicy no` */
         bool *maps_partitions;          /* set by the caller, for each WWID; NULL: the defaults decide */
+        bool *has_site_retry; /* likewise: it gets no no_path_retry unless its section has one; NULL: all do */
 } Cfg;
 
 void cfg_deinit(Cfg *c);

@@ -17,6 +17,7 @@ typedef struct Reader {
         char section[DEPTH_MAX][WORD_MAX];
         unsigned depth, line;
         conf_fn fn;
+        void (*end)(void *userdata);
         void *userdata;
         struct storaged_error *err;
 } Reader;
@@ -60,6 +61,8 @@ static int read_line(Reader *r, const char *at)
                 if (r->depth == 0)
                         return error_set(r->err, -EINVAL, "line %u: unmatched }", r->line);
                 r->depth--;
+                if (r->end)
+                        r->end(r->userdata);
                 for (at++; isspace((unsigned char) *at); at++)
                         ;
                 return *at == '\0' || *at == '#' || *at == '!' ? 0 : read_line(r, at);
@@ -86,7 +89,13 @@ static int read_line(Reader *r, const char *at)
 
 int conf_read(const char *text, size_t len, conf_fn fn, void *userdata, struct storaged_error *err)
 {
-        Reader r = { .fn = fn, .userdata = userdata, .err = err };
+        return conf_read_sections(text, len, fn, NULL, userdata, err);
+}
+
+int conf_read_sections(const char *text, size_t len, conf_fn fn, void (*on_end)(void *userdata), void *userdata,
+                       struct storaged_error *err)
+{
+        Reader r = { .fn = fn, .end = on_end, .userdata = userdata, .err = err };
         const char *end = text + len;
 
         for (const char *at = text; at < end; r.line++) {

@@ -345,7 +345,7 @@ while usable() != 4:
             wait_until(lambda: self.on(1, f"test -b {lun}-part1")[0] == 0, f"the partition, with {allowed} allowed", 60, 0.5)
 
     def test_a_default_of_fail_does_not_reach_an_allowed_lun(self):
-        """multipathd's built-in entry for this array overrules the default, and queues forever."""
+        """multipathd's built-in entry for this array overrules the default, and queues forever. Another array's section does not count."""
         _, wwid = self.new_lun(model=("IBM", "2145"))
         site = "/etc/multipath/conf.d/site.conf"
 
@@ -354,8 +354,10 @@ while usable() != 4:
             rows = json.loads(self.on(1, "pvesm doctor --output-format json", timeout=120)[1])
             return {row["object"]: row["code"] for row in rows if "QUEUE" in row["code"]}
 
+        self.assertEqual(warned_at("on")[san.wwid(1)], "MULTIPATH_SHORT_QUEUEING")
         self.addCleanup(self.must, 1, f"rm {site}; pvesm lun disallow {wwid}; multipathd reconfigure")
-        self.must(1, f"mkdir -p {os.path.dirname(site)} && cat > {site} && multipathd reconfigure", stdin=b"defaults {\n no_path_retry fail\n}\n")
+        self.must(1, f"mkdir -p {os.path.dirname(site)} && cat > {site} && multipathd reconfigure",
+                  stdin=b"defaults {\n no_path_retry fail\n}\ndevices {\n device {\n no_path_retry 9\n vendor OTHER\n product .*\n }\n}\n")
         self.assertEqual(warned_at("on")[wwid], "MULTIPATH_QUEUES_FOR_EVER")
         self.must(1, f"pvesm lun allow {wwid}")
         self.assertEqual(warned_at("40 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
