@@ -55,6 +55,8 @@ static int sweep_dir(Sweep *s, const char *dir)
 
         s->dir = dir;
         r = s->fs->control->ops->list(s->fs->control, dir, TREE_NAMES_ONLY, sweep_entry, s);
+        if (r == -EACCES || r == -EPERM) /* with root_squash; we can't have left anything there */
+                return 0;
         return r == -ENOENT || r == -ENOTDIR || r == -ELOOP || r == -EXDEV ? 0 : r;
 }
 
