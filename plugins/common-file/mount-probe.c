@@ -7,12 +7,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+
+#include "base/clock.h"
 
 #define PATIENCE_MS 300u
 #define NS_PER_MS 1000000L
@@ -22,8 +26,10 @@ struct MountProbe {
         pthread_t thread;
         atomic_int n_users; /* the thread may outlive the storage */
         int error;
-        bool wants_space;
+        bool wants_space, is_nested;
         struct statvfs space;
+        uint64_t begin_usec;
+        char below[PATH_MAX]; /* or "" */
         char path[];
 };
 
@@ -36,16 +42,19 @@ static void probe_unref(MountProbe *p)
 static void *probe_run(void *probe)
 {
         MountProbe *p = probe;
-        struct statx x;
+        struct statx x, dir;
 
         p->error = statx(AT_FDCWD, p->path, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &x) < 0 ? errno : 0;
+        if (p->error == 0 && p->below[0] &&
+            statx(AT_FDCWD, p->below, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &dir) == 0)
+                p->is_nested = dir.stx_dev_major != x.stx_dev_major || dir.stx_dev_minor != x.stx_dev_minor;
         if (p->error == 0 && p->wants_space && statvfs(p->path, &p->space) < 0)
                 p->error = errno;
         probe_unref(p);
         return NULL;
 }
 
-static MountProbe *probe_begin(const char *path, bool wants_space)
+static MountProbe *probe_begin(const char *path, const char *dir, bool wants_space)
 {
         MountProbe *p = calloc(1, sizeof(*p) + strlen(path) + 1);
 
@@ -53,6 +62,9 @@ static MountProbe *probe_begin(const char *path, bool wants_space)
                 return NULL;
         memcpy(p->path, path, strlen(path) + 1);
         p->wants_space = wants_space;
+        p->begin_usec = now_usec();
+        if (dir)
+                (void) snprintf(p->below, sizeof(p->below), "%s/%s", path, dir);
         atomic_init(&p->n_users, 2);
         if (pthread_create(&p->thread, NULL, probe_run, p) == 0)
                 return p;
@@ -60,13 +72,11 @@ static MountProbe *probe_begin(const char *path, bool wants_space)
         return NULL;
 }
 
-int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct statvfs *ret_space)
+static int probe_wait(MountProbe **probe, unsigned wait_ms, struct statvfs *ret_space, bool *ret_is_nested)
 {
         struct timespec end;
         int r;
 
-        if (!*probe)
-                *probe = probe_begin(path, ret_space != NULL);
         if (!*probe)
                 return -ENOMEM;
         (void) clock_gettime(CLOCK_MONOTONIC, &end);
@@ -78,14 +88,31 @@ int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct s
         r = -(*probe)->error;
         if (r == 0 && ret_space)
                 *ret_space = (*probe)->space;
+        if (r == 0 && ret_is_nested)
+                *ret_is_nested = (*probe)->is_nested;
         probe_unref(*probe);
         *probe = NULL;
         return r;
 }
 
-bool mount_is_stale(MountProbe **probe, const char *path)
+int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct statvfs *ret_space)
 {
-        return mount_probe(probe, path, *probe ? 0 : PATIENCE_MS, NULL) == -ESTALE;
+        if (!*probe)
+                *probe = probe_begin(path, NULL, ret_space != NULL);
+        return probe_wait(probe, wait_ms, ret_space, NULL);
+}
+
+int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_nested)
+{
+        unsigned wait_ms = *probe ? 0 : PATIENCE_MS;
+        int r;
+
+        if (!*probe)
+                *probe = probe_begin(path, dir, false);
+        r = probe_wait(probe, wait_ms, NULL, is_nested);
+        if (*probe && now_usec() - (*probe)->begin_usec > MOUNT_SILENCE_S * USEC_PER_SEC)
+                return -ETIMEDOUT;
+        return r == -ESTALE ? r : 0;
 }
 
 void mount_probe_drop(MountProbe **probe)

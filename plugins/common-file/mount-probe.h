@@ -4,6 +4,8 @@
 #include <stdbool.h>
 #include <sys/statvfs.h>
 
+#define MOUNT_SILENCE_S 15
+
 typedef struct MountProbe MountProbe;
 
 /*
@@ -11,7 +13,10 @@ typedef struct MountProbe MountProbe;
  * and a later call takes it from *probe, which is NULL at first.
  */
 int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct statvfs *ret_space);
-/* Waits for a short time only. A mount that is busy or reconnects counts as good. */
-bool mount_is_stale(MountProbe **probe, const char *path);
+/*
+ * Waits for a short time only. A mount that is busy or reconnects counts as good; -ETIMEDOUT: it has been so for
+ * MOUNT_SILENCE_S; -ESTALE. An answer updates *is_nested: whether `dir` below it, or NULL, is another file system.
+ */
+int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_nested);
 /* Call it when the mount changes, too. */
 void mount_probe_drop(MountProbe **probe);

@@ -38,6 +38,7 @@ typedef struct Nfs {
         int our_mount;
         char *our_source; /* NULL: none yet */
         MountProbe *probe;
+        bool is_nested, was_nested; /* the directory of the disks is an export of its own */
 } Nfs;
 
 #define STALE_TEXT                                                                                                   \
@@ -290,13 +291,29 @@ static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
+/* As mount_check(). The server has just answered our own connection. */
+static int check_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
+{
+        int r = mount_check(&n->probe, n->fs.path, filestore_get_disk_dir(&n->fs), &n->is_nested);
+
+        n->was_nested |= n->is_nested;
+        if (r != -ETIMEDOUT)
+                return r;
+        return error_set(err, r,
+                         "storage '%s': NFS server '%s' answers at %s, but its mount from %s has been silent for %d s: "
+                         "if the address has changed, stop the guests and run `umount -l %s`",
+                         n->fs.storage, n->server.remote.name, n->link.addr, m->addr, MOUNT_SILENCE_S, n->fs.path);
+}
+
 /* As find_mount(), but unmounts a stale one. Not lazily: a guest that still runs on it would go unnoticed. */
 static int find_fresh_mount(Nfs *n, MountInfo *ret, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = find_mount(n, true, ret, err);
 
-        if (r <= 0 || !mount_is_stale(&n->probe, n->fs.path))
+        if (r > 0)
+                r = check_mount(n, ret, err) ?: 1;
+        if (r != -ESTALE)
                 return r;
         mount_info_deinit(ret);
         filestore_release_mount(&n->fs);
@@ -383,13 +400,21 @@ static bool refuses_writes(Nfs *n, const char *dir)
                !(rights & W_OK);
 }
 
-static void judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s)
+static int judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s, STORAGED_ERR)
 {
         const char *disks = filestore_get_disk_dir(&n->fs);
+        int r = check_mount(n, m, err);
 
-        s->is_active = !mount_is_stale(&n->probe, n->fs.path);
-        if (!s->is_active)
+        if (r == -ETIMEDOUT)
+                return r;
+        s->is_active = r == 0 && n->is_nested == n->was_nested;
+        if (r == -ESTALE)
                 (void) snprintf(s->reason, sizeof(s->reason), STALE_TEXT, n->fs.path);
+        else if (!s->is_active) /* the kernel drops a stale submount silently, and shows the directory below it */
+                (void) snprintf(s->reason, sizeof(s->reason),
+                                "the nested export '%.60s' is gone: export it again, stop the guests, then disable and "
+                                "enable the storage",
+                                disks ?: "");
         else if (disks && mount_is_read_only(m))
                 (void) snprintf(s->reason, sizeof(s->reason), FILESTORE_READ_ONLY);
         else if (disks && refuses_writes(n, disks))
@@ -397,6 +422,7 @@ static void judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s)
                                 "READ_ONLY: the server does not let this node write to '%.100s': the export is "
                                 "read-only, or has root_squash",
                                 disks);
+        return 0;
 }
 
 static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
@@ -420,11 +446,11 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         s.avail_bytes = space.avail_bytes;
         s.used_bytes = space.used_bytes;
         r = find_mount(n, true, &m, &why);
-        if (r == 1)
-                judge_mount(n, &m, &s);
-        else if (r == 0)
+        if (r == 1 && judge_mount(n, &m, &s, err) < 0)
+                return -ETIMEDOUT;
+        if (r == 0)
                 tell_not_mounted(n, s.reason, sizeof(s.reason));
-        else
+        else if (r < 0)
                 (void) snprintf(s.reason, sizeof(s.reason), "%.*s", (int) sizeof(s.reason) - 1, why.text);
         s.size = ret->size;
         *ret = s;
