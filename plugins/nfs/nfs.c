@@ -7,6 +7,8 @@
  *             scan. Needs no mount, so a dead server costs a few seconds but never hangs a process.
  *   data      the kernel's mount. For guests, qemu-img and all changes. Only accessed after the server has answered.
  *
+ * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, with the mount for both.
+ *
  * Invariants: the mount is only accessed just after the server has answered; only this export is ever mounted at its
  * path; a failed activation leaves no mount.
  */
@@ -21,6 +23,7 @@
 
 #include "common-file/filestore.h"
 #include "common-file/mount-probe.h"
+#include "common-file/netstore.h"
 #include "common-file/store-mount.h"
 #include "nfs/nfs-fencing.h"
 #include "nfs/nfs-link.h"
@@ -29,7 +32,11 @@
 #include "nfs/nfs-wait.h"
 
 typedef struct Nfs {
-        FileStore fs; /* must be first: the operations of the file store get a pointer to this struct */
+        union { /* must be first: the operations of the file store get a pointer to this struct */
+                FileStore fs;
+                NetStore net;
+        };
+        bool is_mount_only;
         Server server;
         Link link;
         char *export_path;
@@ -40,6 +47,8 @@ typedef struct Nfs {
         MountProbe *probe;
         bool is_nested, was_nested; /* the directory of the disks is an export of its own */
 } Nfs;
+
+enum { NFS_E_MOUNT_ONLY = 1 };
 
 #define STALE_TEXT                                                                                                   \
         "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and programs " \
@@ -126,16 +135,23 @@ static int open_mount(Nfs *n, STORAGED_ERR)
         return filestore_take_mount(&n->fs, m.id, err);
 }
 
-/* Adds the storage's name to errors of the connection. */
+/* Adds the storage's name to errors of the connection. NFS_E_MOUNT_ONLY: continue as a NetStore. */
 static int check_server(Nfs *n, STORAGED_ERR)
 {
         AUTO(mount_info_deinit) MountInfo m = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
+        if (n->is_mount_only)
+                return NFS_E_MOUNT_ONLY;
         if (!n->link.nfs && mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1 && mount_version(&m))
                 link_prefer(&n->link, mount_version(&m));
         r = link_check(&n->link, &why);
+        if (r < 0 && !n->link.nfs && n->link.lacks_v4_0) {
+                n->is_mount_only = true;
+                n->fs.control = tree_free(n->fs.control);
+                return NFS_E_MOUNT_ONLY;
+        }
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
@@ -150,13 +166,13 @@ static int mount_tree(void *userdata, Tree **ret)
         return 0;
 }
 
-static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
+/* Returns as check_server(). */
+static int reach_directly(Nfs *n, unsigned planes, STORAGED_ERR)
 {
-        Nfs *n = (Nfs *) fs;
-        int r;
+        FileStore *fs = &n->fs;
+        int r = check_server(n, err);
 
-        r = check_server(n, err);
-        if (r < 0)
+        if (r != 0)
                 return r;
         if (!fs->control) {
                 r = nfs_tree_new(&n->link, mount_tree, n, &fs->control);
@@ -165,6 +181,13 @@ static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
         }
         /* The control tree changes files through the mount, so check that first. */
         return planes & (FILESTORE_DATA | FILESTORE_CHANGE) ? open_mount(n, err) : 0;
+}
+
+static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
+{
+        int r = reach_directly((Nfs *) fs, planes, err);
+
+        return r == NFS_E_MOUNT_ONLY ? netstore_reach(fs, planes, err) : r;
 }
 
 /* Reports options that have no effect yet, because they were changed after mounting. */
@@ -191,14 +214,41 @@ static int nfs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, STO
                             });
 }
 
-static const FileStoreKind nfs_kind = {
-        .type = "nfs",
-        .is_count_per_extension = true,
-        .has_no_subvol = true,
-        .if_denied = "; if the export has root_squash, set no_root_squash for this node, or give its directory to the "
-                     "anonymous user",
-        .reach = nfs_reach,
-        .health = nfs_health,
+static int ping_server(NetStore *net, uint64_t deadline_ms, STORAGED_ERR)
+{
+        Server *s = &((Nfs *) net)->server;
+        const RemoteAddr *addr = NULL;
+
+        return remote_connect(&s->remote, s->port ?: SERVER_PORT_NFS, "NFS", deadline_ms, &addr, err);
+}
+
+static bool is_our_mount(NetStore *net, const MountInfo *m)
+{
+        return is_our_export((Nfs *) net, m);
+}
+
+static bool is_stale(NetStore *net, int code)
+{
+        (void) net;
+        return code == -ESTALE;
+}
+
+static int mount_export(FileStore *fs, const char *path, STORAGED_ERR);
+
+static const NetStoreKind nfs_kind = {
+        .files.type = "nfs",
+        .files.is_count_per_extension = true,
+        .files.has_no_subvol = true,
+        .files.if_denied = "; if the export has root_squash, set no_root_squash for this node, or give its directory "
+                           "to the anonymous user",
+        .files.reach = nfs_reach,
+        .files.health = nfs_health,
+        .identity = "nfs-export",
+        .ping = ping_server,
+        .is_ours = is_our_mount,
+        .is_stale = is_stale,
+        .if_failing = "check the export and its list of clients",
+        .mount = mount_export,
 };
 
 /* --- lifecycle */
@@ -225,7 +275,7 @@ static void nfs_stop(void *self)
 
         if (!n)
                 return;
-        filestore_deinit(&n->fs); /* first, because its trees use the connection */
+        netstore_deinit(&n->net); /* first, because its trees use the connection */
         mount_probe_drop(&n->probe);
         link_deinit(&n->link);
         server_deinit(&n->server);
@@ -258,10 +308,11 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
                 return r;
         n->export_path = strdup(export_path);
         n->options = strdup(options ? options : "");
-        if (!n->export_path || !n->options)
+        n->net.source = server_source(&n->server, export_path);
+        if (!n->export_path || !n->options || !n->net.source)
                 return error_set(err, -ENOMEM, "out of memory");
         n->link = LINK_INIT(&n->server, n->export_path);
-        r = filestore_init(&n->fs, &nfs_kind, host, config, err);
+        r = filestore_init(&n->fs, &nfs_kind.files, host, config, err);
         if (r < 0)
                 return r;
         *ret_self = TAKE(n);
@@ -273,13 +324,10 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
 static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
 {
         Nfs *n = (Nfs *) fs;
-        AUTO(freep) char *source = server_source(&n->server, n->export_path);
         struct storaged_error why = STORAGED_ERROR_INIT;
         char modules[128];
         int r;
 
-        if (!source)
-                return error_set(err, -ENOMEM, "out of memory");
         mount_modules_dir(modules, sizeof(modules));
         r = mount_check_client("/proc/filesystems", modules, n->server.version, &why);
         if (r < 0)
@@ -287,7 +335,7 @@ static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
         r = n->fs.host->fault(n->fs.host->handle, "nfs.activate.before-mount");
         if (r < 0)
                 return error_set(err, r, "storage '%s': %s", n->fs.storage, strerror(-r));
-        r = nfs_mount_make(path, source, n->options, n->fs.is_creating_base, &why);
+        r = nfs_mount_make(path, n->net.source, n->options, n->fs.is_creating_base, &why);
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
@@ -336,8 +384,8 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
 
         /* First check the server and the export, with a timeout: mount(2) of a dead server blocks for minutes. */
         r = check_server(n, err);
-        if (r < 0)
-                return r;
+        if (r != 0)
+                return r < 0 ? r : netstore_activate(n, err);
         r = find_fresh_mount(n, &m, err);
         if (r < 0)
                 return r;
@@ -434,9 +482,9 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         TreeSpace space = { 0 };
         int r;
 
-        r = nfs_reach(&n->fs, FILESTORE_CONTROL, err);
-        if (r < 0)
-                return r;
+        r = reach_directly(n, FILESTORE_CONTROL, err);
+        if (r != 0)
+                return r < 0 ? r : netstore_status(n, ret, err);
         r = n->fs.control->ops->space(n->fs.control, &space);
         if (r < 0)
                 return error_set(err, r,
@@ -470,10 +518,10 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
         char root[] = "/";
         LinkStat st = { .path = root };
         Nfs *n = self;
-        int r = nfs_reach(&n->fs, FILESTORE_CONTROL | (is_change ? FILESTORE_DATA : 0), err);
+        int r = reach_directly(n, FILESTORE_CONTROL | (is_change ? FILESTORE_DATA : 0), err);
 
-        if (r < 0)
-                return r;
+        if (r != 0)
+                return r < 0 ? r : netstore_identify(n, spec, ret, err);
         r = link_stat_many(&n->link, &st, 1);
         if (r >= 0)
                 r = st.status;
@@ -496,8 +544,11 @@ static int nfs_try_storage(void *self, const struct storaged_identify_spec *spec
         const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
         AUTO(mount_info_deinit) MountInfo m = { 0 };
         Nfs *n = self;
-        int r = nfs_identify(n, &no_mark, ret_identity, err);
+        int r = check_server(n, err);
 
+        if (r != 0)
+                return r < 0 ? r : netstore_try(n, spec, ret, ret_identity, err);
+        r = nfs_identify(n, &no_mark, ret_identity, err);
         if (r >= 0)
                 r = find_mount(n, false, &m, err); /* something else may be mounted on its path */
         if (r >= 0 && spec->mark != STORAGED_MARK_LOOK)
@@ -510,6 +561,9 @@ static int nfs_act(const struct storaged_host *host, void *self, const char *act
 {
         Nfs *n = self;
 
+        if (strcmp(action, "fence-probe") == 0 && check_server(n, NULL) == NFS_E_MOUNT_ONLY)
+                return error_set(err, -EOPNOTSUPP, "storage '%s' can't prove a fence: enable NFS 4.0 on its server",
+                                 n->fs.storage);
         return nfs_fencing_act(&n->link, &n->fs, &(FencingCall) { host, action, args, fn, userdata }, err);
 }
 

@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""NFS as sites set it up, with the kernel's server on node 2: root_squash, nested exports, a new address, no NFS 4.0."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labcase import LabCase
+
+SERVER = """modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
+mount -t tmpfs none /srv && rpcbind -w && rpc.mountd && exportfs -o ro,fsid=0,no_subtree_check 10.77.0.0/16:/srv && rpc.nfsd --no-udp --grace-time 10 4
+"""
+
+
+class Sites(LabCase):
+    KIND = "ns"
+    UP = ("--nodes", "2", "--luns", "0", "--lock", "none", "--cluster", "--storaged")
+
+    def export(self, name, fsid, options="no_root_squash"):
+        self.must(2, f"mkdir -p /srv/{name} && mount -t tmpfs none /srv/{name} && exportfs -o rw,no_subtree_check,fsid={fsid},{options} 10.77.0.0/16:/srv/{name}")
+
+    def add(self, name, server="10.77.2.2", more="--nodes n1"):
+        self.must(1, f"pvesm add nfs {name} --server {server} --export /{name} --options vers=4.2 {more}", timeout=120)
+        self.addCleanup(self.on, 1, f"pvesm remove {name}")
+
+    def wait_status(self, name, words):
+        wait_until(lambda: words in self.must(1, f"pvesm status --storage {name} --output-format json"), f"the status has {words}", 90, 1)
+
+    def wait_unmounted(self):
+        wait_until(lambda: self.on(1, "grep ' nfs4 ' /proc/mounts")[0], "no mount is left", 60, 1)
+
+    def wait_for_grace(self):
+        wait_until(lambda: self.must(2, "cat /proc/fs/nfsd/v4_end_grace") == "Y", "the end of the grace period", 120, 1)
+
+    def test_1_a_directory_that_root_cannot_read(self):
+        self.must(2, SERVER, timeout=120)
+        self.export("squashed", 1, "root_squash")
+        self.must(2, "mkdir -m 700 /srv/squashed/dump")
+        self.wait_for_grace()
+        self.add("squashed")
+        self.must(1, "pvesm alloc squashed 100 '' 4M")
+
+    def test_2_a_nested_export_goes_stale(self):
+        self.export("outer", 2)
+        self.export("outer/images", 3)
+        self.add("outer")
+        self.must(1, "pvesm alloc outer 100 '' 4M")
+        self.wait_status("outer", '"active":1')
+        self.must(2, "exportfs -u 10.77.0.0/16:/srv/outer/images && exportfs -f")
+        self.wait_status("outer", "the nested export 'images' is gone")
+        self.must(2, "exportfs -o rw,no_subtree_check,no_root_squash,fsid=3 10.77.0.0/16:/srv/outer/images")
+        self.must(1, "pvesm set outer --disable 1")
+        self.wait_unmounted()
+        self.must(1, "pvesm set outer --disable 0")
+        self.wait_status("outer", '"active":1')
+        self.must(1, "pvesm free outer:100/vm-100-disk-0.raw")
+
+    def test_3_the_server_gets_a_new_address(self):
+        self.wait_unmounted()  # the new mount would share its connection
+        self.export("moved", 5)
+        self.must(2, "ip addr add 10.77.3.99/24 dev vec3")
+        self.must(1, "echo 10.77.3.99 filer >> /etc/hosts")
+        self.add("moved", "filer")
+        self.must(1, "sed -i s/10.77.3.99/10.77.2.2/ /etc/hosts")
+        self.must(2, "ip addr del 10.77.3.99/24 dev vec3")
+        self.wait_status("moved", "its mount from 10.77.3.99 has been silent")
+        self.must(1, "umount -l /mnt/pve/moved")
+        self.wait_status("moved", '"active":1')
+
+    def test_4_a_server_without_4_0(self):
+        self.wait_unmounted()
+        self.must(2, "rpc.nfsd 0 && rpc.nfsd --no-udp --grace-time 10 -N 3 -N 4.0 4 && grep -e -4.0 /proc/fs/nfsd/versions")
+        self.export("new", 6)
+        self.wait_for_grace()
+        self.add("new", more="--dry-run")
+        self.add("new", more="")
+        volume = "new:100/vm-100-disk-0.qcow2"
+        self.must(1, f"pvesm alloc new 100 '' 4M --format qcow2 && pvesm snapshot add {volume} first", timeout=120)
+        self.assertRegex(self.must(2, f"pvesm activate {volume} && pvesm list new && pvesm deactivate {volume}", timeout=120), f"{volume} +qcow2")
+        self.must(1, f"pvesm health new && pvesm free {volume} && pvesm remove new", timeout=120)
+        self.wait_unmounted()
+
+
+if __name__ == "__main__":
+    main()
