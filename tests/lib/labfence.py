@@ -35,11 +35,11 @@ class FenceWords(LvmWords):
         self.assertFalse(self.is_reserved())
         self.tell("before", f"keys {sorted(set(self.keys()))}, no reservation")
 
-    def keys(self):
-        return re.findall(r"^\s+(0x\w+)$", self.must(1, f"sg_turs -n 16 {LUN}; sg_persist -n -k {LUN}"), re.M)
+    def keys(self, lun=LUN):
+        return re.findall(r"^\s+(0x\w+)$", self.must(1, f"sg_turs -n 16 {lun}; sg_persist -n -k {lun}"), re.M)
 
-    def is_reserved(self):
-        return "all registrants" in self.must(1, f"sg_turs -n 16 {LUN}; sg_persist -n -r {LUN}")
+    def is_reserved(self, lun=LUN):
+        return "all registrants" in self.must(1, f"sg_turs -n 16 {lun}; sg_persist -n -r {lun}")
 
     def writable_paths(self, n):
         """Writes to the unused end of the LUN."""
