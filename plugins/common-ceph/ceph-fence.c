@@ -115,10 +115,9 @@ static int blocklist(CephCluster *c, const char *operation, const char *address,
                 (void) json_object_object_add(o, "expire", json_object_new_double(seconds));
         r = ceph_mon_object(c, o, NULL, &why);
         if (is_denied(r) && str_eq(operation, "add"))
-                return error_set(
-                        err, r,
-                        "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: " BLOCKLIST_REMEDY,
-                        c->storage, c->user);
+                return error_set(err, r,
+                                 "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: %s",
+                                 c->storage, c->user, BLOCKLIST_REMEDY);
         return r < 0 ? error_set(err, r, "%s", why.text) : r;
 }
 
