@@ -45,7 +45,8 @@ static int renew(Job *j, const char *storage, struct storaged_error *err)
                         ?: call(j, "ceph-renew", storage, &changed, err);
 
         JSON_EACH (name, changed)
-                r = job_definition_publish(j, json_object_get_string(name), err) ?: r;
+                if (job_definition_publish(j, json_object_get_string(name), err) < 0)
+                        r = err->code;
         return r;
 }
 
@@ -60,7 +61,8 @@ static int renew_all(Job *j, void *data, struct storaged_error *err)
                 if (has_login(c, c->config->storages[i]) && strlist_adds(&storages, c->config->storages[i]->id) < 0)
                         return error_oom(err);
         VEC_EACH (id, &storages)
-                r = renew(j, *id, err) ?: r;
+                if (renew(j, *id, err) < 0)
+                        r = err->code;
         return r;
 }
 

@@ -110,8 +110,10 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
         n = virConnectListAllDomains(connection, &domains, VIR_CONNECT_LIST_DOMAINS_PERSISTENT);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
+                int result = renew_domain(domain, usage, options, *ret, err);
 
-                r = renew_domain(domain, usage, options, *ret, err) ?: r;
+                if (result < 0)
+                        r = result;
         }
         return n < 0 ? domain_fail("list its guests", err) : r;
 }
