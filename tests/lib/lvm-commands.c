@@ -102,7 +102,7 @@ static int run(Lvm *l, const char *line, struct storaged_error *err)
                 return r == 0 && l->state.n_missing > 0 ? error_set(err, -ENODEV, "devices are missing") : r;
         }
         if (strcmp(line, "reach") == 0)
-                return lvm_cmd_start_locks(&l->cmd, l->vg, err);
+                return lvm_cmd_start_locks(&l->cmd, l->vg, 60, err);
         if (strcmp(line, "repair") == 0)
                 return repair(l, err);
         if (strncmp(line, "settle ", 7) == 0)
