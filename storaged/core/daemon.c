@@ -37,6 +37,7 @@
 #include "core/ha/failover/can-fence.h"
 #include "core/ha/failover/disks.h"
 #include "core/guest/agent.h"
+#include "core/ha/failover/fitness.h"
 #include "core/ha/failover/manager.h"
 #include "core/ha/failover/presence.h"
 #include "core/ha/failover/setup.h"
@@ -147,6 +148,7 @@ static const Duty *const duties[] = {
         &ha_agent_duty,         /* core/ha/failover/agent.c */
         &ha_can_fence_duty,     /* core/ha/failover/can-fence.c */
         &ha_suspend_duty,       /* core/ha/failover/suspend.c */
+        &ha_fitness_duty,       /* core/ha/failover/fitness.c */
         &ha_tickets_duty,       /* core/ha/failover/disks.c */
         NULL,
 };

@@ -66,6 +66,16 @@ static int find_node(Play *p, const char *name)
         return find_name(p, "node", p->w->names, (size_t) p->w->n_nodes, name);
 }
 
+static HaNodeSet read_node_set(Play *p, json_object *names)
+{
+        HaNodeSet set = 0;
+        json_object *name;
+
+        EACH_ITEM (name, names)
+                set |= ha_node_bit(find_node(p, json_object_get_string(name)));
+        return set;
+}
+
 static enum ha_request find_request(Play *p, const char *name)
 {
         return str_eq(name, "enabled") ? HA_REQUEST_STARTED
@@ -108,15 +118,12 @@ static void read_nodes(Play *p, json_object *nodes)
 static void read_storages(Play *p, json_object *storages)
 {
         World *w = p->w;
-        json_object *node;
 
         w->storages[w->n_storages++] = (HaStorage) { .id = "shared", .active = UINT64_MAX, .can_fence = UINT64_MAX };
         json_object_object_foreach (storages, id, o) {
-                HaStorage s = { id, json_get(o, "nodes") ? 0 : UINT64_MAX,
+                HaStorage s = { id, json_get(o, "nodes") ? read_node_set(p, json_get(o, "nodes")) : UINT64_MAX,
                                 json_get_bool(o, "fences", true) ? UINT64_MAX : 0 };
 
-                EACH_ITEM (node, json_get(o, "nodes"))
-                        s.active |= ha_node_bit(find_node(p, json_object_get_string(node)));
                 if (w->n_storages < WORLD_STORAGES)
                         w->storages[w->n_storages++] = s;
                 else
@@ -145,6 +152,8 @@ static void read_resource(Play *p, WorldGuest *g, json_object *o)
         g->starts.times = (unsigned) json_get_uint(fails, "start", 0);
         g->moves.times = (unsigned) json_get_uint(fails, "migrate", 0);
         g->blocked_starts = (unsigned) json_get_uint(fails, "blocked", 0);
+        g->facts.unfit = read_node_set(p, json_get(o, "unfit"));
+        g->refusing = read_node_set(p, json_get(fails, "targets"));
         g->is_unstoppable = json_get_bool(fails, "stop", false);
         g->fails_on = json_get(fails, "only_on") ? find_node(p, get_text(fails, "only_on")) : HA_NONE;
 }
@@ -481,11 +490,8 @@ static void compare_resource(Play *p, const WorldGuest *g, json_object *o)
 
 static void compare_nodes(Play *p, json_object *list, bool is_about_resets)
 {
-        HaNodeSet expected = 0;
-        json_object *name;
+        HaNodeSet expected = read_node_set(p, list);
 
-        EACH_ITEM (name, list)
-                expected |= ha_node_bit(find_node(p, json_object_get_string(name)));
         for (int i = 0; list && i < p->w->n_nodes; i++) {
                 bool is_found = is_about_resets ? p->w->nodes[i].resets > 0 : p->w->nodes[i].was_fenced;
 

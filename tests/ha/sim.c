@@ -97,6 +97,7 @@ static void make_guest(Sim *s, const char *id)
         g->starts.times = one_in(s, 8) ? 1U << roll(s, 8) : 0;
         g->moves.times = one_in(s, 6) ? 1U << roll(s, 12) : 0;
         g->fails_on = one_in(s, 2) ? roll(s, s->w->n_nodes) : HA_NONE;
+        g->facts.unfit = one_in(s, 4) ? (HaNodeSet) roll(s, 1 << s->w->n_nodes) : 0;
         g->is_unstoppable = one_in(s, 20);
         world_enroll(s->w, g, roll(s, s->w->n_nodes));
 }

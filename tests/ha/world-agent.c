@@ -139,7 +139,7 @@ static void finish_start(World *w, WorldGuest *g, int node)
         if (g->blocked_starts > 0) {
                 g->blocked_starts--;
                 outcome = HA_OUTCOME_BLOCKED;
-        } else if (c->state == HA_COPY_NONE || fails(g, &g->starts, node)) {
+        } else if (c->state == HA_COPY_NONE || g->facts.unfit & ha_node_bit(node) || fails(g, &g->starts, node)) {
                 outcome = HA_OUTCOME_FAILED;
         }
         if (outcome == HA_OUTCOME_RUNNING)
@@ -179,7 +179,7 @@ static void continue_migration(World *w, WorldGuest *g, int node)
                 c->work_phase = PHASE_COPY;
                 c->work_due = w->now + 2 * WORK_USEC;
         } else if (c->work_phase == PHASE_COPY && is_connected && to->state == HA_COPY_INCOMING && !to->is_paused &&
-                   !fails(g, &g->moves, node)) {
+                   !((g->facts.unfit | g->refusing) & ha_node_bit(c->work_target)) && !fails(g, &g->moves, node)) {
                 kill_copy(c);
                 c->is_defined = false;
                 to->is_defined = true;

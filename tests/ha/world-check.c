@@ -107,7 +107,7 @@ static bool has_room(const World *w, const WorldGuest *g, int node)
 {
         uint64_t memory = g->facts.memory;
 
-        if (get_bundle(w, g)->members.n > 1 || find_broken_rule(w, g, node))
+        if (get_bundle(w, g)->members.n > 1 || g->facts.unfit & ha_node_bit(node) || find_broken_rule(w, g, node))
                 return false;
         for (size_t i = 0; i < g->facts.n_storages; i++)
                 if (!(w->storages[g->storages[i]].active & ha_node_bit(node)))
@@ -128,7 +128,7 @@ static bool has_room(const World *w, const WorldGuest *g, int node)
 static bool lacks_a_node(enum ha_reason reason)
 {
         return reason == HA_REASON_NO_NODE || reason == HA_REASON_RULE || reason == HA_REASON_STORAGE ||
-               reason == HA_REASON_APART || reason == HA_REASON_MEMORY;
+               reason == HA_REASON_APART || reason == HA_REASON_MEMORY || reason == HA_REASON_UNFIT;
 }
 
 static bool is_lasting(enum ha_reason reason, bool is_healed)

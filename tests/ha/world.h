@@ -80,7 +80,8 @@ typedef struct WorldGuest {
         Copy copies[WORLD_NODES];
 
         Failing starts, moves;
-        int fails_on; /* HA_NONE: on all nodes */
+        int fails_on;       /* HA_NONE: on all nodes */
+        HaNodeSet refusing; /* where no migration arrives, although no check shows that */
         bool is_unstoppable;
         unsigned blocked_starts;
         uint64_t last_start_usec;

@@ -159,7 +159,9 @@ static void get_options(Request *r)
 
 /* `delete` is the last row. */
 static const ParamSpec option_params[] = {
-        { .name = "ha", .description = "shutdown_policy= with conditional, freeze, failover or migrate." },
+        { .name = "ha",
+          .description = "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
+                         "guests without enough memory." },
         { .name = "migration", .description = "secure or insecure, and optionally ,network=CIDR." },
         { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
         { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },

@@ -127,6 +127,11 @@ int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged
         return 0;
 }
 
+bool domain_may_start_later(int code)
+{
+        return code == -ETIMEDOUT || code == -EAGAIN || code == -EROFS || code == -ESTALE;
+}
+
 int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
                     struct storaged_error *err)
 {

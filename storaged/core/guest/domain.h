@@ -49,6 +49,9 @@ bool domain_has_hook(const Core *c);
 /* Its QEMU, or 0. It does not ask libvirt. */
 int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err);
 
+/* Whether this refusal of a start says nothing about the guest: a busy lock, a slow storage, a gap in the quorum. */
+bool domain_may_start_later(int code);
+
 /* These replace *ret, which is zeroed or an earlier result. */
 int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err);
 int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error *err);

@@ -467,8 +467,10 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         const bool may_rewrite = h->event.operation == HOOK_MIGRATE || h->event.operation == HOOK_RESTORE;
         int r = handle(j, h, err);
 
-        if (r < 0)
+        if (r < 0) {
                 ha_agent_note_refusal(h->core, h->event.name, r);
+                autostart_note_refusal(h->core, h->event.name, r);
+        }
         if (r == -ECANCELED)
                 return error_set(err, -EAGAIN, "storaged is stopping");
         if (r < 0)

@@ -19,15 +19,14 @@ typedef struct Autostart {
         bool is_done;
         uint64_t since_usec; /* when there first was quorum */
         char *current;       /* whose start has begun */
+        bool is_postponed;   /* that start has met an obstacle that passes */
         StrList tried;
 } Autostart;
 
 static const JsonField fields[] = {
-        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),
-        JSON_UINT(Autostart, since_usec, "since"),
-        JSON_STRING(Autostart, current, "current"),
-        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS),
-        { 0 },
+        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),   JSON_UINT(Autostart, since_usec, "since"),
+        JSON_STRING(Autostart, current, "current"),           JSON_BOOL(Autostart, is_postponed, "postponed"),
+        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS), { 0 },
 };
 
 static void autostart_deinit(Autostart *a)
@@ -83,6 +82,23 @@ int autostart_check(const Core *c, const char *name, struct storaged_error *err)
         return r;
 }
 
+void autostart_note_refusal(const Core *c, const char *name, int code)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+
+        if (!domain_may_start_later(code) || load(c, &a, NULL) < 0 || a.is_done || !str_eq(a.current, name))
+                return;
+        a.is_postponed = true;
+        (void) store(c, &a, NULL); /* else the start is not repeated */
+}
+
+static bool is_postponed(const Core *c)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+
+        return load(c, &a, NULL) >= 0 && a.is_postponed;
+}
+
 /* 1 if it is ours to start. One that has run since the boot is not. */
 static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 {
@@ -97,7 +113,7 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
         return r < 0 ? r : !r;
 }
 
-/* A start that libvirt refuses is not repeated. */
+/* A start that libvirt refuses is not repeated. 1: it has to wait, and `err` says why. */
 static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -108,6 +124,8 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
         r = job_domain_do(j, g->name, DOMAIN_START, err);
         if (r == -ECONNREFUSED || r == -ECANCELED || (r < 0 && !membership_is_quorate(c->members)))
                 return r;
+        if (r < 0 && is_postponed(c))
+                return 1;
         if (r < 0)
                 log_error("autostart: %s", err->text);
         else
@@ -159,7 +177,9 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                         (void) error_set(&why, -EAGAIN, "its migration has not ended yet");
                 else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
                         r = start(j, a, g, policy.delay_s, err);
-                        continue;
+                        if (r <= 0)
+                                continue;
+                        why = *err;
                 }
                 if (waiting.code == 0)
                         (void) error_set(&waiting, -EAGAIN, "guest %s: %s", g->name, why.text);
@@ -177,6 +197,7 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (r < 0 || a.is_done)
                 return r;
+        a.is_postponed = false;
         r = list_links(c, &links, err);
         if (r >= 0 && links.n > 0) {
                 if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))

@@ -10,3 +10,5 @@ extern const Duty autostart_duty;
 
 /* -EBUSY if the guest's turn has not come yet. */
 int autostart_check(const Core *c, const char *name, struct storaged_error *err);
+/* libvirt's hook has failed for the guest with this error. */
+void autostart_note_refusal(const Core *c, const char *name, int code);

@@ -176,13 +176,21 @@ static bool is_migration(const char *value)
 }
 
 /* Stricter than the reader, which skips what a later Proxmox VE may add. */
+static bool is_ha(const char *value)
+{
+        const char *rest = str_skip(value, "shutdown_policy=") ? value + strcspn(value, ",") : value;
+
+        rest += rest != value && *rest == ',';
+        return str_eq(rest, "overcommit=0") || str_eq(rest, "overcommit=1") || (rest != value && !*rest);
+}
+
 const char *datacenter_judge(const char *key, const char *value)
 {
         if (str_has_control(value))
                 return "remove its control characters";
         if (str_eq(key, "migration") && !is_migration(value))
                 return "use secure or insecure, and optionally a network: secure,network=10.0.0.0/24";
-        if (str_eq(key, "ha") && (!str_skip(value, "shutdown_policy=") || strchr(value, ',')))
+        if (str_eq(key, "ha") && !is_ha(value))
                 return USE_POLICY;
         return check_datacenter(key, value);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * One table of keys serves both the files and the commands that change them. In a file, a mistake costs its line, or
- * its section if that makes no sense without the line. In a command it is an error.
+ * its section if that makes no sense or is unsafe without the line. In a command it is an error.
  */
 #include "wire/config/ha-config.h"
 
@@ -273,7 +273,8 @@ static int read_resources(HaSection *s, const char *value)
 
 /* --- sections */
 
-/* A default is not always safe: a misspelt `stopped` would start the guest, a misspelt volume go unfenced. */
+/* A resource with any mistake is left alone: a misspelt `stopped` would start the guest, a misspelt volume go unfenced.
+ */
 enum loss {
         LOSES_LINE,
         LOSES_CONTROL, /* the resource is left alone, as with `state ignored` */
@@ -291,14 +292,14 @@ typedef struct Key {
 
 static const Key keys[] = {
         { "comment", RESOURCES | RULES | BIT(HA_TYPE_GROUP), 0, read_comment, "use plain text" },
-        { "state", RESOURCES, 0, read_state, "use started, stopped, disabled or ignored", LOSES_CONTROL },
+        { "state", RESOURCES, 0, read_state, "use started, stopped, disabled or ignored" },
         { "group", RESOURCES, 0, read_group, USE_NAME },
         { "failback", RESOURCES, 0, read_failback, "use 0 or 1" },
         { "max_restart", RESOURCES, 0, read_max_restart, "use a number from 0 to 1000" },
         { "max_relocate", RESOURCES, 0, read_max_relocate, "use a number from 0 to 1000" },
         { "auto-rebalance", RESOURCES, 0, read_unused_flag, "use 0 or 1" }, /* for Proxmox VE's load balancer */
-        { "domain", BIT(HA_TYPE_VM), 0, read_domain, "use the name of a libvirt domain", LOSES_CONTROL },
-        { "volumes", BIT(HA_TYPE_UNIT), 0, read_volumes, "use a list of STORAGE:NAME", LOSES_CONTROL },
+        { "domain", BIT(HA_TYPE_VM), 0, read_domain, "use the name of a libvirt domain" },
+        { "volumes", BIT(HA_TYPE_UNIT), 0, read_volumes, "use a list of STORAGE:NAME" },
         { "nodes", WITH_NODES, WITH_NODES, read_nodes,
           "use a list like n1:2,n2, with each node once and priorities up to 1000", LOSES_SECTION },
         { "restricted", BIT(HA_TYPE_GROUP), 0, read_strict, "use 0 or 1", STAYS_STRICT },
@@ -351,6 +352,8 @@ __attribute__((format(printf, 5, 6))) static int complain(Reader *p, unsigned li
         (void) str_show(p->from->id, strlen(p->from->id), id, sizeof(id));
         if (!p->ignored)
                 return error_set_param(p->err, -EINVAL, key, "%s '%s': %s", type, id, text);
+        if (loss == LOSES_LINE && BIT(p->to.type) & RESOURCES)
+                loss = LOSES_CONTROL;
         p->is_ignored |= loss == LOSES_SECTION;
         p->is_left_alone |= loss == LOSES_CONTROL;
         return ignored_add(p->ignored, line, "%s '%s': %s; %s", type, id, text, losses[loss]);
@@ -412,6 +415,7 @@ static int read_section(Reader *p, enum ha_file file)
         r = is_resource ? str_printf(&p->to.id, "%s:%s", s->type, s->id) : str_set(&p->to.id, s->id);
         for (size_t i = 0; r >= 0 && i < s->n_pairs; i++)
                 r = read_pair(p, &s->pairs[i]);
+        p->to.is_mistyped = p->is_left_alone;
         if (p->is_left_alone)
                 p->to.request = HA_REQUEST_IGNORED;
         return r < 0 || p->is_ignored ? r : check_whole(p);
@@ -464,6 +468,32 @@ static int drop_duplicates(HaSections *list, IgnoredLines *ignored)
         return r;
 }
 
+static bool begins_with_key(const char *text)
+{
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (keys[i].types & RESOURCES && strncasecmp(text, keys[i].name, strlen(keys[i].name)) == 0)
+                        return true;
+        return false;
+}
+
+/* Whether a line that was meant for the resource has lost its indent, or comes after an empty line. */
+static bool has_stray_line(const TextFile *text, const Section *s)
+{
+        bool has_ended = false;
+
+        for (size_t i = s->line; i < text->n_lines; i++) {
+                char line[SHOWN_SIZE];
+                const char *word;
+
+                (void) snprintf(line, sizeof(line), "%.*s", (int) text->lines[i].len, text->lines[i].s);
+                word = line + strspn(line, " \t\r");
+                has_ended |= text->lines[i].len == 0;
+                if (*word && *word != '#' && (has_ended || word == line))
+                        return begins_with_key(word) || (!has_ended && !strchr(word, ':'));
+        }
+        return false;
+}
+
 int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len)
 {
         AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
@@ -476,6 +506,7 @@ int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len
         for (size_t i = 0; r >= 0 && i < parsed.n_sections; i++) {
                 Reader p = { .ignored = &c->ignored[file], .from = &parsed.sections[i] };
 
+                p.is_left_alone = file == HA_FILE_RESOURCES && has_stray_line(&lines, p.from);
                 r = read_section(&p, file);
                 if (r >= 0 && !p.is_ignored)
                         r = VEC_PUSH(list, p.to);

@@ -58,6 +58,7 @@ typedef struct HaSection {
 
         /* resources */
         enum ha_request request;
+        bool is_mistyped; /* so its request is `ignored` */
         char *group, *domain;
         StrList volumes;
         unsigned max_restart, max_relocate;

@@ -4,6 +4,7 @@
 import fcntl
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -366,6 +367,17 @@ class Outages(Case):
         self.wait_runs("web", self.n3)
         self.assertEqual(([self.node_record(n).get("fences") for n in self.nodes], self.resets), ([None] * 3, []))
 
+    def test_a_guest_that_stays_down_for_any_reason_raises_an_alarm(self):
+        self.add_guests(web=self.n3)
+        self.n3.d.pvesm("ha-shutdown", "reboot")
+        self.n3.d.pvesm("ha-shutdown", "leave")
+        self.n3.lose_power()
+        self.assertNotIn(("HA_RESOURCE_WAITS", "unit:web"), self.problems(self.n1))
+        self.wait(lambda: ("ha-resource", "unit:web") in self.alarms(self.n1), "the alarm is raised", 240)
+        self.assertIn("should run, and does not", self.problems(self.n1)["HA_RESOURCE_WAITS", "unit:web"])
+        self.write_ha("resources.cfg", "unit: web\n\tstate: stopped\n")
+        self.wait(lambda: re.search(r"ignored\)\s+its section .* has a mistake", self.ha("status")), "a mistake is shown")
+
     def test_a_node_without_quorum_disarms_its_watchdog_at_the_end_of_a_shutdown(self):
         self.add_guests(has_volume=False, web=self.n3)
         self.n3.d.pvesm("ha-shutdown", "reboot")
@@ -480,6 +492,8 @@ class Requests(Case):
         self.assertGreater((on["a"].units / "a.starts").stat().st_mtime_ns, (on["b"].units / "b.pid").stat().st_mtime_ns)
         self.assertIn("not enough free memory", self.problems(self.n1)["HA_RESOURCE_WAITS", "unit:huge"])
         self.assertEqual(self.n1.starts_of("huge") + self.n2.starts_of("huge"), 0)
+        self.n1.d.pvesm("option", "set", "--ha", "overcommit=1")
+        self.wait_runs("huge", self.n1, self.n2)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from hacase import process_state
 from halibvirt import LibvirtCase
-from harness import main
+from harness import main, run
 from qemuguest import counts
 
 
@@ -67,6 +67,44 @@ class Libvirt(LibvirtCase):
         for n in self.nodes:
             n.start_network()
         self.wait(lambda: "<domstatus state='running' reason='unpaused'" in self.status(self.n1), "it is resumed")
+
+    def test_what_other_nodes_lack_is_reported_and_uses_no_try(self):
+        run("ip", "-n", "n1", "link", "add", "vlan20", "up", "type", "bridge")
+        self.add()
+        self.ha("set", "vm:web", "--max_restart", "0", "--max_relocate", "0")
+        self.edit(self.n1, "</os>", "<kernel>/boot/only-here</kernel></os>")
+        self.wait(lambda: "there is no file '/boot/only-here'" in self.ha("plan").out, "the plan names the file")
+        self.edit(self.n1, "<kernel>.*</kernel>(.*)</devices>",
+                  r"\1<interface type='bridge'><source bridge='vlan20'/><model type='virtio'/><rom enabled='no'/></interface></devices>")
+        self.wait(lambda: "no bridge or interface 'vlan20'" in self.ha("plan").out, "the plan names the bridge")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: re.search("can't run it.*vlan20", self.ha("status").out, re.S), "both have tried")
+        run("ip", "-n", "n2", "link", "add", "vlan20", "up", "type", "bridge")
+        self.wait_runs("web", self.n2)
+
+    def test_a_guest_that_ends_while_libvirtd_is_down_starts_elsewhere(self):
+        self.add()
+        self.wait(lambda: self.results(self.n1, "hastart"), "its start has ended")
+        self.ha("set", "vm:web", "--max_relocate", "0")
+        self.n1.libvirtd.kill()
+        os.kill(self.n1.pid_of("web"), signal.SIGKILL)
+        self.wait_runs("web", self.n2, self.n3)
+
+    def test_a_timeout_in_the_hook_costs_neither_autostart_nor_ha_a_try(self):
+        self.n1.virsh("autostart", "web")
+        self.n1.d.stop()
+        Path(self.n1.root, "run/storaged/autostart.json").unlink()
+        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:110@1"})
+        self.wait(lambda: "started, because it has autostart" in self.n1.d.log, "autostart has tried again")
+        self.assertIn("can't start all guests with autostart yet: guest web", self.n1.d.log)
+        self.n1.virsh("destroy", "web")
+        self.wait(lambda: not self.holders(), "its lease has ended")
+        self.n1.d.stop()
+        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:110@1"})
+        self.wait(lambda: self.ha("add", "vm:web", "--max_restart", "0", "--max_relocate", "0", check=False).rc == 0, "it is a resource")
+        self.wait(lambda: "OK" in self.results(self.n1, "hastart"), "HA has tried again")
+        self.assertEqual(len(self.results(self.n1, "hastart")), 2)
 
     def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
         self.use_qcow2()

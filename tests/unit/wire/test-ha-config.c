@@ -109,11 +109,14 @@ static void a_mistake_never_starts_a_guest_or_lifts_a_restriction(void **state)
 
         (void) state;
         parse(&c, HA_FILE_RESOURCES,
-              "vm: a\n\tstate stoped\n\nunit: b\n\tvolumes disk\n\tstate started\n\nvm: c\n\tdomain a/b\n");
+              "vm: a\n\tstate stoped\n\nunit: b\n\tvolumes disk\n\tstate started\n\nvm: c\n\tdomain a/b\n\n"
+              "vm: d\n\tstate: stopped\n\nvm: e\n\tState stopped\n\nvm: f\nstate stopped\n\nvm: g\nstate: stopped\n\n"
+              "vm: h\n\n\tstate stopped\n\nunit: i\n\tvolume a:b\n\nvm: j\n\tstate started\n\tstate stopped\n\n"
+              "vm: right\n# state stopped\n\nvm next\n\tstate stopped\n");
         parse(&c, HA_FILE_GROUPS, "group: g\n\tnodes n1\n\trestricted ja\n");
-        assert_int_equal(c.files[HA_FILE_RESOURCES].n, 3);
+        assert_int_equal(c.files[HA_FILE_RESOURCES].n, 11);
         VEC_EACH (s, &c.files[HA_FILE_RESOURCES])
-                assert_int_equal(s->request, HA_REQUEST_IGNORED);
+                assert_int_equal(s->request, str_eq(s->id, "vm:right") ? HA_REQUEST_STARTED : HA_REQUEST_IGNORED);
         assert_true(c.files[HA_FILE_GROUPS].items[0].is_strict);
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/portable.h"
+#include "core/ha/failover/fitness.h"
 #include "core/ha/failover/own-node.h"
 #include "core/ha/failover/resident.h"
 #include "core/migration/migration.h"
@@ -28,6 +29,7 @@
 #define MIGRATION_POLL_USEC (500 * USEC_PER_MSEC)
 #define RESUME_PATIENCE_USEC (15 * USEC_PER_SEC)
 #define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
+#define EXPLAINED_ROWS_MAX 500 /* the report must fit into one file */
 #define STARTS_AT_ONCE 8
 #define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
@@ -128,6 +130,9 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
 
                 r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
         }
+        if (!r->is_known ||
+            (resident_is_domain(r) && record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE))
+                ha_fitness_doubt(r);
         r->record = *record;
         /* A unit exists on all nodes. A stopped one begins where its volumes are held, or else on the first node. */
         if (resident_is_domain(r))
@@ -300,6 +305,7 @@ static bool is_libvirt_stuck(const HaAgent *a)
 
 static int add_row(HaNodeReport *report, const Resident *r)
 {
+        const char *obstacle = ha_fitness_get_obstacle(r);
         HaReportRow row = { NULL,
                             r->answered,
                             r->outcome,
@@ -307,16 +313,19 @@ static int add_row(HaNodeReport *report, const Resident *r)
                             .is_running = r->pid > 0 && (r->is_owner || !r->is_migrating),
                             r->is_defined,
                             r->is_held_elsewhere,
-                            resident_has_namesake(r) };
+                            resident_has_namesake(r),
+                            .is_unfit = obstacle != NULL };
 
         if (r->is_removed || (!r->is_known && r->answered == 0) ||
-            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake))
+            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake && !obstacle))
                 return 0;
         if (str_set(&row.id, r->guest.id) >= 0 && str_set(&row.error, r->error) >= 0 &&
+            str_set(&row.why_unfit, report->rows.n < EXPLAINED_ROWS_MAX ? obstacle : NULL) >= 0 &&
             VEC_PUSH(&report->rows, row) >= 0)
                 return 0;
         free(row.id);
         free(row.error);
+        free(row.why_unfit);
         return -ENOMEM;
 }
 

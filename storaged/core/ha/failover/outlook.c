@@ -31,13 +31,18 @@ static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool h
 {
         const HaPolicy *p = &o->view->store.policy;
         const char *id = p->resources[fate->resource].section->id;
-        char why[256] = "the other nodes would have no quorum";
+        const char *detail = fate->status.reason == HA_REASON_UNFIT
+                                     ? ha_view_get_error(o->view, fate->resource, fate->status)
+                                     : NULL;
+        char why[384] = "the other nodes would have no quorum";
 
         if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
                 (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",
                                 o->view->storages[fate->status.subject].id);
         else if (has_quorum)
                 (void) ha_status_describe(&o->view->cluster, fate->resource, fate->status, why, sizeof(why));
+        if (detail)
+                (void) snprintf(why + strlen(why), sizeof(why) - strlen(why), ": %s", detail);
         jsonw_object_begin(&o->json);
         jsonw_add_string(&o->json, "sid", id);
         jsonw_add_string(&o->json, "from", p->nodes[fate->from]);

@@ -5,9 +5,11 @@
 #include <inttypes.h>
 
 #include "base/macro.h"
+#include "core/ha/failover/presence.h"
 #include "core/ha/failover/view.h"
 
 #define FAILOVER_SHOWN_S 3600
+#define DOWN_USEC (60 * USEC_PER_SEC)
 
 static void check_failover(Problems *list, const HaView *v, int node)
 {
@@ -51,6 +53,8 @@ static bool needs_help(enum ha_reason reason)
         switch (reason) {
         case HA_REASON_NOT_FOUND:
         case HA_REASON_NAMESAKE:
+        case HA_REASON_UNFIT:
+        case HA_REASON_MISTYPED:
         case HA_REASON_NO_WATCHDOG:
         case HA_REASON_UNGUARDED:
         case HA_REASON_MAY_WRITE:
@@ -67,22 +71,42 @@ static bool needs_help(enum ha_reason reason)
         }
 }
 
+/* Whatever the reason is: it should run, and has not for a while. */
+static bool is_overdue(Core *c, const HaView *v, int i)
+{
+        const HaSection *section = v->store.policy.resources[i].section;
+        bool is_down = section->request == HA_REQUEST_STARTED && v->store.mode == HA_ARMED;
+        AUTO(freep) char *subject = NULL;
+
+        for (int node = 0; is_down && node < v->store.policy.n_nodes; node++) {
+                const HaReportRow *row = ha_node_report_find(&v->reports[node], section->id);
+
+                is_down = !row || !row->is_running || !v->node_facts[node].is_member;
+        }
+        return str_printf(&subject, "outage of %s", section->id) >= 0 &&
+               ha_presence_note(c, subject, is_down) + DOWN_USEC < now_usec() && is_down;
+}
+
 static void check_resource(Problems *list, const HaView *v, int i, HaStatus status)
 {
         const HaRecord *r = &v->store.records[i];
-        const char *id = v->store.policy.resources[i].section->id, *error = ha_view_get_error(v, i);
+        const char *id = v->store.policy.resources[i].section->id, *error = ha_view_get_error(v, i, status);
         bool has_failed = status.reason == HA_REASON_START_FAILED || status.reason == HA_REASON_STOP_FAILED;
         bool is_wanted = v->store.policy.resources[i].section->request == HA_REQUEST_STARTED;
         bool is_running = r->state == HA_STATE_STARTED && ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING;
+        bool is_late = is_overdue(list->core, v, i);
         const Problem p = { has_failed ? "HA_RESOURCE_ERROR" : "HA_RESOURCE_WAITS",
                             has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING, .object = id,
                             .remedy = "`ha-manager status` shows its node and state",
-                            .alarm = { "ha-resource", .is_shared = true, .is_immediate = has_failed } };
+                            .alarm = { "ha-resource", .is_shared = true, .is_immediate = has_failed || is_late } };
         char why[256];
 
         if (has_failed || needs_help(status.reason))
                 problem_add(list, &p, "%s: %s%s%s%s", id, ha_status_describe(&v->cluster, i, status, why, sizeof(why)),
                             error ? " (" : "", error ?: "", error ? ")" : "");
+        else if (is_late)
+                problem_add(list, &p, "%s should run, and does not: %s", id,
+                            ha_status_describe(&v->cluster, i, status, why, sizeof(why)));
 }
 
 static void check_namesakes(Problems *list, const HaView *v, int i)

@@ -12,10 +12,12 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "core/guest/domain.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/disks.h"
+#include "core/ha/failover/fitness.h"
 #include "core/ha/store/gate.h"
 #include "core/migration/migration.h"
 #include "core/nodes/guard-client.h"
@@ -72,6 +74,7 @@ void resident_free(HaAgent *a, Resident *r)
         free(r->target);
         free(r->error);
         free(r->logged);
+        free(r->unfit);
         free(r);
 }
 
@@ -83,6 +86,11 @@ bool resident_is_domain(const Resident *r)
 bool resident_has_namesake(const Resident *r)
 {
         return r->identity == HA_IDENTITY_NAMESAKE;
+}
+
+static bool is_libvirt_silent(const Resident *r)
+{
+        return resident_is_domain(r) && r->core->ha_agent->libvirt.code == -ETIMEDOUT;
 }
 
 static bool differs(FsSeen now, const FsSeen *before)
@@ -97,7 +105,7 @@ static bool has_changed(const Resident *r)
 
 bool resident_needs_sync(const Resident *r)
 {
-        if (resident_has_namesake(r))
+        if (resident_has_namesake(r) || is_libvirt_silent(r))
                 return false;
         if (!resident_is_domain(r))
                 return r->is_owner && r->is_managed && r->has_new_config;
@@ -206,11 +214,26 @@ static int identify(Job *j, Resident *r, struct storaged_error *err)
         return 0;
 }
 
+/* A guarded guest can't be starting unless the gate has named it to the guard. */
+static bool may_be_starting(const Resident *r)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+
+        if (!r->record.is_guarded || guard_state_read(r->core->paths.root, &guard, NULL) < 0)
+                return true;
+        VEC_EACH (g, &guard.guests)
+                if (str_eq(g->id, r->guest.id) && g->is_starting)
+                        return true;
+        return r->n_at_gate > 0;
+}
+
 /* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
 static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
 {
-        int n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
+        int n;
 
+        is_thorough &= !is_libvirt_silent(r) || may_be_starting(r);
+        n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
         if (n >= 0 && resident_is_domain(r))
                 n = identify(j, r, err);
         if (n >= 0 && resident_has_namesake(r)) {
@@ -266,6 +289,8 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
                 return error_set(err, -EEXIST,
                                  "node '%s' has another domain named '%s': rename it with virsh domrename",
                                  r->core->node, r->guest.name);
+        if (is_libvirt_silent(r))
+                return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
         /* libvirt refuses the cluster's definition while another UUID has its name. */
         if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
                 n = r->guest.runner->undefine(j, &r->guest, err);
@@ -315,12 +340,6 @@ static bool is_image_locked(const struct storaged_error *why)
                strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
 }
 
-/* A busy lock, a slow storage or a gap in the quorum says nothing about the guest. */
-static bool is_temporary(int code)
-{
-        return code == -ETIMEDOUT || code == -EAGAIN || code == -EROFS || code == -ESTALE;
-}
-
 static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_FREE;
@@ -335,7 +354,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         const HaRunner *runner = r->guest.runner;
 
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
-                return is_temporary(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
+                return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
             job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
                 return HA_OUTCOME_BLOCKED;
@@ -344,7 +363,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
                 job_log(j, "warning: %s", why->text);
         r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return is_temporary(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
+                return domain_may_start_later(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED
+                                                                                  : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* unless it has a process */
 }
@@ -361,6 +381,8 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
                 return n;
         if (r->pid > 0)
                 return answer(r, HA_OUTCOME_RUNNING, NULL);
+        if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
+                job_ha_fitness_check(j, r);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
                 why.text);
         return answer(r, failure, &why);
@@ -578,6 +600,8 @@ static void on_done(void *userdata, const Reply *reply, const struct storaged_er
         (void) reply;
         r->is_busy = false;
         r->is_stale |= has_failed;
+        if (has_failed && err->code == -ETIMEDOUT && !is_libvirt_silent(r))
+                ha_fitness_doubt(r);
         r->retry_usec = has_failed ? now_usec() + RETRY_USEC : r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
         if (has_failed && err->code != -ECANCELED && !str_eq(r->logged, err->text))
                 log_warning("%s: %s", r->guest.id, err->text);

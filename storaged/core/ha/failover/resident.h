@@ -31,6 +31,9 @@ typedef struct Resident {
         enum ha_identity identity; /* a namesake counts as neither defined nor running */
         FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
+        char *unfit;           /* why it would not start here; or NULL */
+        uint64_t fit_due_usec; /* when that is checked again */
+
         /* The answer to the last order. */
         uint64_t answered, ran_usec;
         enum ha_outcome outcome;
@@ -55,8 +58,9 @@ typedef struct HaAgent {
         bool is_stopping; /* the node shuts down, and stops its guests */
         bool has_left;    /* it has done so, and joins no more */
         bool is_rebooting;
-        unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
-        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
+        struct storaged_error libvirt; /* with a code: why no domain would start here */
+        unsigned armed_for_s;          /* the timeout that was asked of the watchdog */
+        uint64_t ask_storages_usec;    /* when to ask again which of them can fence */
         sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
 } HaAgent;

@@ -72,6 +72,28 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
+static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        json_object *shared = json_ensure(args, "shared", json_object_new_array);
+        AUTO(freep) char *xml = NULL;
+        int r;
+
+        if (job_ha_definition_read(j, id, &xml, err) < 0 || !xml)
+                return -ENODATA;
+        r = json_add_string(args, "xml", xml);
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && storage_config_get(c->config->storages[i], "path"))
+                        r = json_push_unique(shared, storage_config_get(c->config->storages[i], "path"));
+        r = r < 0 ? error_oom(err) : job_domain_call(j, "fit", NULL, args, NULL, err);
+        /* A file on a dead mount concerns only this guest. */
+        if (r == -ETIMEDOUT && job_domain_call(j, "domain-get", name, NULL, NULL, &ignored) != -ETIMEDOUT)
+                return -EIO;
+        return r;
+}
+
 static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
@@ -147,6 +169,7 @@ static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
 const HaRunner ha_domain_runner = {
         .find = find,
         .adopt = adopt,
+        .check_fit = check_fit,
         .list_volumes = list_volumes,
         .sync = sync_definition,
         .check_recovery = check_recovery,

@@ -135,6 +135,17 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return 0;
 }
 
+static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        int r = show(j, &(HaGuest) { .name = (char *) name }, &lines, err);
+
+        (void) id;
+        if (r < 0 || str_eq(get(&lines, "LoadState="), "loaded"))
+                return r;
+        return error_set(err, -ENOENT, "unit %s on node '%s' %s", name, job_get_core(j)->node, why_unfit(&lines));
+}
+
 static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
 {
         (void) j, (void) ret_kept;
@@ -182,6 +193,7 @@ static int clean_up(Job *j, const HaGuest *g, struct storaged_error *err)
 const HaRunner ha_unit_runner = {
         .find = find,
         .adopt = adopt,
+        .check_fit = check_fit,
         .list_volumes = list_volumes,
         .sync = sync_profile,
         .activate = activate,

@@ -30,6 +30,9 @@ struct HaRunner {
         int (*find)(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err);
         /* Refuses a guest that can't fail over. The profile stays unknown if this node does not have it. */
         int (*adopt)(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err);
+        /* Fails if it would not start on this node, by the cluster's copy of its definition. Its storages are not
+         * checked. -ENODATA: that copy can't be read. */
+        int (*check_fit)(Job *j, const char *id, const char *name, struct storaged_error *err);
         /* Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets those of NEED_LEASE_KEEP. */
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
         /* Makes this node and the cluster agree on its definition and profile. `is_guarded` is its record's. */

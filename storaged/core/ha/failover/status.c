@@ -141,7 +141,7 @@ static void write_resource(const HaView *v, int i, HaStatus status, StrBuf *b)
         jsonw_add_uint(b, "max_relocate", s->max_relocate);
         jsonw_add_uint(b, "failback", s->has_failback);
         jsonw_add_string(b, "target", get_node_name(v, r->target != HA_NONE ? r->target : r->wish));
-        jsonw_add_string(b, "error", ha_view_get_error(v, i));
+        jsonw_add_string(b, "error", ha_view_get_error(v, i, status));
         if (status.reason != HA_REASON_NONE) {
                 jsonw_add_string(b, "reason_code", ha_reason_names[status.reason]);
                 jsonw_add_string(b, "reason", ha_status_describe(&v->cluster, i, status, text, sizeof(text)));

@@ -183,8 +183,8 @@ static void take_proofs(Core *c, const HaView *v, const HaDecision *d, const HaA
 static void explain(const Story *s, Fate *f, const HaView *v, int i, HaStatus status)
 {
         const char *error = status.reason == HA_REASON_RETRY || status.reason == HA_REASON_BLOCKED ||
-                                            status.reason == HA_REASON_START_FAILED
-                                    ? ha_view_get_error(v, i)
+                                            status.reason == HA_REASON_START_FAILED || status.reason == HA_REASON_UNFIT
+                                    ? ha_view_get_error(v, i, status)
                                     : NULL;
         char why[256];
 

@@ -6,6 +6,7 @@
 #include "base/macro.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/fencing/follow-up.h"
 #include "core/fencing/locks.h"
@@ -157,6 +158,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         f->found_on = find_guest(v, section->id, &v->store.records[i]);
         for (int node = 0; !v->store.records[i].is_released && node < v->store.policy.n_nodes; node++) {
                 row = ha_node_report_find(&v->reports[node], section->id);
+                f->unfit |= row && row->is_unfit ? ha_node_bit(node) : 0;
                 f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
         }
         f->memory = profile->memory;
@@ -263,6 +265,15 @@ static HaNodeSet find_idle(Job *j, const HaStore *s)
         return idle;
 }
 
+static bool may_overcommit(Job *j)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *options = NULL;
+
+        return job_read_options(j, &options, &ignored) >= 0 &&
+               str_eq(json_get_string(json_get(options, "ha"), "overcommit"), "1");
+}
+
 static uint64_t get_pulse(const Core *c)
 {
         return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
@@ -277,6 +288,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
         HaNodeSet idle = r < 0 ? 0 : find_idle(j, &v->store);
+        bool overcommits = r >= 0 && may_overcommit(j);
         const char *manager;
         uint64_t pulse_usec;
 
@@ -309,6 +321,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         v->manager = manager ? ha_policy_find_node(p, manager) : HA_NONE;
         v->cluster = (HaCluster) { .policy = p,
                                    .mode = v->store.mode,
+                                   .may_overcommit = overcommits,
                                    .fence_delay_s = v->roster.options.delay_s,
                                    .quorum = votes / 2 + 1,
                                    .device_votes = membership_get_device_votes(c->members),
@@ -377,11 +390,11 @@ int ha_view_explain(const HaView *v, HaDecision *ret)
         return ha_decide(&c, ret);
 }
 
-const char *ha_view_get_error(const HaView *v, int resource)
+const char *ha_view_get_error(const HaView *v, int resource, HaStatus status)
 {
-        const HaRecord *r = &v->store.records[resource];
+        int node = status.reason == HA_REASON_UNFIT ? status.subject : v->store.records[resource].owner;
         const char *id = v->store.policy.resources[resource].section->id;
-        const HaReportRow *row = r->owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[r->owner], id);
+        const HaReportRow *row = node == HA_NONE ? NULL : ha_node_report_find(&v->reports[node], id);
 
-        return row ? row->error : NULL;
+        return !row ? NULL : status.reason == HA_REASON_UNFIT ? row->why_unfit : row->error;
 }

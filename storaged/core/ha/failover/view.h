@@ -45,5 +45,5 @@ int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, st
  * their until_usec is on this node's monotonic clock. Never write it. `ret` needs ha_decision_deinit(). 0 or -ENOMEM.
  */
 int ha_view_explain(const HaView *v, HaDecision *ret);
-/* Why the owner's last action on the resource has failed; borrowed, or NULL. */
-const char *ha_view_get_error(const HaView *v, int resource);
+/* Why the owner's last action on the resource has failed, or why that node is unfit; borrowed, or NULL. */
+const char *ha_view_get_error(const HaView *v, int resource, HaStatus status);

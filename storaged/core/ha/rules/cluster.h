@@ -110,7 +110,7 @@ typedef struct HaRecord {
         int wish;        /* where a command sends it, until that move begins */
         int home;        /* the node that it left for maintenance */
         uint64_t boots;  /* the owner's, when the order was given: a start order ends with that boot */
-        HaNodeSet tried; /* where it has failed to start */
+        HaNodeSet tried; /* where it has failed to start, or to arrive when it had to leave its node */
         unsigned restarts, relocations, failed_moves;
         int stop_timeout_s;  /* of a command; HA_NONE: the default */
         bool is_wish_live;   /* the command was migrate, not relocate */
@@ -160,11 +160,14 @@ typedef struct HaFacts {
         bool can_migrate;
         uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */
         HaNodeSet namesakes;  /* where another domain has its name, so that libvirt would refuse it */
+        HaNodeSet
+                unfit; /* where a check has found that it would not start. A check can be wrong, so each gets one try */
 } HaFacts;
 
 typedef struct HaCluster {
         const HaPolicy *policy;
         enum ha_mode mode;
+        bool may_overcommit; /* memory */
         unsigned fence_delay_s;
         unsigned quorum;       /* the votes that it takes */
         unsigned device_votes; /* of a quorum device */
@@ -190,11 +193,13 @@ enum ha_reason {
         HA_REASON_NO_QUORUM,
         HA_REASON_NOT_FOUND,
         HA_REASON_DISARMED,
+        HA_REASON_MISTYPED,
         /* `subject` is a node */
         HA_REASON_NODE_LOST,
         HA_REASON_NODE_SILENT,
         HA_REASON_NODE_SHUT_DOWN,
         HA_REASON_NAMESAKE,
+        HA_REASON_UNFIT,
         HA_REASON_MAY_RUN,
         HA_REASON_NO_WATCHDOG,
         HA_REASON_UNGUARDED,

@@ -214,8 +214,10 @@ int ha_decide(const HaCluster *c, HaDecision *ret)
                 return -ENOMEM;
         start_in_order(&round);
         for (int i = 0; i < n; i++)
-                if (ret->statuses[i].reason == HA_REASON_NONE && ret->records[i].owner != HA_NONE &&
-                    !ret->records[i].is_released)
+                if (c->policy->resources[i].section->is_mistyped)
+                        ret->statuses[i] = (HaStatus) { HA_REASON_MISTYPED };
+                else if (ret->statuses[i].reason == HA_REASON_NONE && ret->records[i].owner != HA_NONE &&
+                         !ret->records[i].is_released)
                         ret->statuses[i] = explain(&round, i);
         finish_evacuations(&round);
         ha_decision_finish(ret, c);

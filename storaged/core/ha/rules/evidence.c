@@ -116,6 +116,8 @@ static void arrive(const Case *k, enum ha_state state)
         HaRecord *r = k->record;
 
         act(k, HA_ACTION_MOVED, r->target);
+        if (r->is_evacuating && r->failed_moves > 0) /* those targets may take it another time */
+                r->tried &= k->facts->unfit;
         r->failed_moves = 0;
         r->is_unstoppable = false;
         ha_round_enter(k->round, k->index, state, r->target);
@@ -126,6 +128,8 @@ static void fail_move(const Case *k, enum ha_state state)
         HaRecord *r = k->record;
 
         act(k, HA_ACTION_MOVE_FAILED, r->target);
+        if (!r->is_commanded && r->is_evacuating)
+                r->tried |= ha_node_bit(r->target);
         if (!r->is_commanded && ++r->failed_moves > HA_MOVE_REPEATS)
                 r->home = HA_NONE;
         enter(k, state);

@@ -18,6 +18,7 @@ typedef struct Survey {
 
         /* of its bundle */
         HaNodeSet held, tried, homes, namesakes;
+        HaNodeSet unfit;          /* apart from where each is, unless it has failed there */
         HaNodeSet heading, stuck; /* where others are going; where those are that can't be moved */
         bool has_failback;
         uint64_t memory, memory_on[HA_NODES_MAX];
@@ -102,6 +103,8 @@ static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
         s->held |= held;
         s->tried |= r->tried;
         s->namesakes |= p->cluster->facts[i].namesakes;
+        s->unfit |= p->cluster->facts[i].unfit &
+                    (r->state == HA_STATE_RECOVERY ? UINT64_MAX : r->tried | ~ha_node_bit(r->owner));
         s->homes |= ha_node_bit(r->home);
         s->has_failback &= p->cluster->policy->resources[i].has_failback;
         s->memory += memory;
@@ -199,11 +202,15 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         if (!*set)
                 return status;
         before = *set;
+        *set &= ~(s->unfit & s->tried);
+        if (!*set)
+                return (HaStatus) { HA_REASON_UNFIT, ha_first_node(before & ha_node_bit(s->record->owner) ?: before) };
+        before = *set;
         *set &= ~s->taken & ~(s->vacated & ~ha_node_bit(s->record->owner));
         if (!*set)
                 return (HaStatus) { HA_REASON_APART, find_rival(p, s, before) };
         /* Guests that have shared a node, with balloons or overcommitted memory, must be able to start there again. */
-        *set = with_memory(p, s, *set) ?: *set & ha_node_bit(s->record->owner);
+        *set = with_memory(p, s, *set) ?: p->cluster->may_overcommit ? *set : *set & ha_node_bit(s->record->owner);
         return (HaStatus) { *set ? HA_REASON_NONE : HA_REASON_MEMORY };
 }
 
@@ -257,6 +264,7 @@ static int pick(const HaPlacer *p, const Survey *s, HaNodeSet set)
 {
         HaNodeSet own = ha_node_bit(s->record->owner);
 
+        set = prefer(set, ~s->unfit);
         set = prefer(set, ~s->record->tried);
         set = prefer(set, ~s->tried);
         set = prefer(set, s->heading);

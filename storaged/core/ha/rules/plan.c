@@ -87,6 +87,8 @@ int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
                         fate.status = d.statuses[i];
                         fate.is_lost = request == HA_REQUEST_STARTED && c->records[i].state != HA_STATE_ERROR;
                 }
+                if (request == HA_REQUEST_STARTED && c->facts[i].unfit & ha_node_bit(fate.to))
+                        fate = (HaFate) { i, fate.from, HA_NONE, { HA_REASON_UNFIT, fate.to }, .is_lost = true };
                 ret->n_lost += fate.is_lost;
                 if (VEC_PUSH(&ret->fates, fate) < 0)
                         return -ENOMEM;

@@ -176,15 +176,28 @@ static void keep_running(HaRound *round, int i)
                 r->failed_moves = 0;
 }
 
+static bool lacks_storage(const HaCluster *c, int i, int node)
+{
+        for (size_t k = 0; k < c->facts[i].n_storages; k++)
+                if (!(c->storages[c->facts[i].storages[k]].active & ha_node_bit(node)))
+                        return true;
+        return false;
+}
+
 static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
 {
         HaRecord *r = &round->d->records[i];
+        HaNodeSet unfit = outcome == HA_OUTCOME_ENDED ? 0 : round->c->facts[i].unfit & ha_node_bit(r->owner);
 
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;
                 keep_running(round, i);
         } else if (r->is_queued) {
                 start(round, i);
+        } else if (outcome != HA_OUTCOME_NONE && (unfit || lacks_storage(round->c, i, r->owner))) {
+                /* That is its node's failure, and uses up no try. */
+                r->tried |= unfit;
+                ha_round_enter(round, i, HA_STATE_STOPPED, r->owner);
         } else if (outcome == HA_OUTCOME_BLOCKED) {
                 if (has_paused(round, i, START_PAUSE_USEC, 0, HA_REASON_BLOCKED))
                         queue_start(round, i, r->owner);
@@ -211,6 +224,8 @@ void ha_steer(HaRound *round, int resource)
         }
         if (r->state != HA_STATE_STARTED && r->state != HA_STATE_STOPPED)
                 return;
+        if (request != HA_REQUEST_STARTED) /* a new request tries these nodes again */
+                r->tried &= ~round->c->facts[resource].unfit;
         /* A command that was accepted is carried out, even if HA has been disarmed since. */
         if (r->wish != HA_NONE) {
                 if (is_online && (outcome != HA_OUTCOME_NONE || r->is_queued))

@@ -18,6 +18,8 @@ static const JsonField row_fields[] = {
         JSON_BOOL(HaReportRow, is_defined, "defined"),
         JSON_BOOL(HaReportRow, is_held_elsewhere, "held-elsewhere"),
         JSON_BOOL(HaReportRow, has_namesake, "namesake"),
+        JSON_BOOL(HaReportRow, is_unfit, "unfit"),
+        JSON_STRING(HaReportRow, why_unfit, "why-unfit"),
         { 0 },
 };
 

@@ -17,6 +17,8 @@ typedef struct HaReportRow {
         bool is_running, is_defined;
         bool is_held_elsewhere; /* another node holds one of its volumes. Matters only until its record is guarded */
         bool has_namesake;      /* another domain has its name there */
+        bool is_unfit;          /* it would not start there */
+        char *why_unfit;        /* or NULL */
 } HaReportRow;
 
 /*

@@ -4,10 +4,12 @@
 
 #include <libvirt/virterror.h>
 #include <net/if.h>
+#include <sys/stat.h>
 
 #include "base/fs.h"
 #include "base/macro.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virNetwork *, virNetworkFree)
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
@@ -94,13 +96,12 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 /* --- the target */
 
 /* An old definition of the same guest is replaced. */
-static int check_names(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+static int check_names(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
         AUTO(freep) char *name = get_text(root, "name"), *uuid = get_text(root, "uuid");
         AUTO(virDomainFreep) virDomain *by_name = virDomainLookupByName(connection, name);
         AUTO(virDomainFreep) virDomain *by_uuid = virDomainLookupByUUIDString(connection, uuid);
 
-        (void) needs;
         if (by_uuid && !str_eq(virDomainGetName(by_uuid), name))
                 return error_set(err, -EEXIST, "guest %s has the same UUID: undefine it", virDomainGetName(by_uuid));
         if (by_name && !by_uuid)
@@ -129,9 +130,8 @@ static int check_cpu(virConnect *connection, const xmlNode *root, json_object *n
         return 0;
 }
 
-static int check_networks(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+static int check_networks(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
-        (void) needs;
         for (xmlNode *i = xml_child(xml_child(root, "devices"), "interface"); i; i = xml_next(i->next, "interface")) {
                 const xmlNode *source = xml_child(i, "source");
                 const char *name = xml_get(source, "network");
@@ -147,14 +147,13 @@ static int check_networks(virConnect *connection, const xmlNode *root, json_obje
 }
 
 /* Huge pages are reserved apart from the available memory. */
-static int check_memory(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
+static int check_memory(const xmlNode *root, json_object *needs, struct storaged_error *err)
 {
         const char *key = xml_child(xml_child(root, "memoryBacking"), "hugepages") ? "Hugetlb:" : "MemAvailable:";
         unsigned long long needed = json_get_uint(needs, "memory", 0), available;
         AUTO(freep) char *text = NULL;
         const char *line = fs_read_file("/proc/meminfo", 65536, &text, NULL) < 0 ? NULL : strstr(text, key);
 
-        (void) connection;
         available = line ? strtoull(line + strlen(key), NULL, 10) * 1024 : needed;
         if (available >= needed)
                 return 0;
@@ -177,23 +176,80 @@ int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_er
                        ?: json_add_uint(o, "gid", strtoul(end + 1, NULL, 10));
 }
 
+static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, const char *keyrings,
+                      struct storaged_error *err)
+{
+        const xmlNode *root = xmlDocGetRootElement(doc);
+        int r = check_cpu(connection, root, needs, err) ?: check_networks(connection, root, err) ?: check_memory(root, needs, err);
+
+        return r ?: secrets_store_ours(connection, doc, keyrings, err) ?: secrets_check(connection, doc, err);
+}
+
 int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        static int (*const checks[])(virConnect *, const xmlNode *, json_object *,
-                                     struct storaged_error *) = { check_names, check_cpu, check_networks,
-                                                                  check_memory };
         json_object *needs = json_get(args, "needs");
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_parse(json_get_string(needs, "xml") ?: "", &doc, err);
 
-        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(checks); i++)
-                r = checks[i](connection, xmlDocGetRootElement(doc), needs, err);
         if (r >= 0)
-                r = secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err);
-        if (r >= 0)
-                r = secrets_check(connection, doc, err);
+                r = check_names(connection, xmlDocGetRootElement(doc), err)
+                            ?: check_host(connection, doc, needs, json_get_string(args, "keyrings"), err);
         if (r < 0)
                 return r;
         *ret = json_object_new_object();
         return fit_add_qemu_user(connection, *ret, err);
+}
+
+/* --- a guest that would boot here */
+
+/* A device, or what a link leads to, may appear only when its volume is activated. */
+static int check_file(const char *top, const char *path, json_object *shared, struct storaged_error *err)
+{
+        AUTO(freep) char *below = NULL;
+        struct stat st;
+
+        if (!path || path[0] != '/' || str_skip(path, "/dev/"))
+                return 0;
+        JSON_EACH (directory, shared)
+                if (str_skip(str_skip(path, json_object_get_string(directory)) ?: "", "/"))
+                        return 0;
+        if (str_printf(&below, "%s%s", top, path) < 0)
+                return -ENOMEM;
+        if (lstat(below, &st) == 0 || lstat(path, &st) == 0 || errno != ENOENT)
+                return 0;
+        return error_set(err, -ENOENT, "there is no file '%s': copy it there, or take it out of the guest", path);
+}
+
+static int check_files(const char *top, xmlDoc *doc, json_object *shared, struct storaged_error *err)
+{
+        static const char *const names[] = { "loader", "kernel", "initrd", "dtb" };
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
+                AUTO(freep) char *path = get_text(xml_child(xmlDocGetRootElement(doc), "os"), names[i]);
+
+                r = check_file(top, path, shared, err);
+        }
+        DISK_EACH (disk, doc) {
+                const xmlNode *source = xml_child(disk, "source");
+
+                if (r >= 0 && !str_eq(xml_get(source, "startupPolicy"), "optional"))
+                        r = check_file(top, xml_get(source, "file"), shared, err);
+        }
+        return r;
+}
+
+int fit_check_definition(virConnect *connection, const char *root, json_object *args, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
+        xmlNode *domain = r < 0 ? NULL : xmlDocGetRootElement(doc), *cpu = xml_child(domain, "cpu");
+
+        /* The other modes adapt to the host at a boot. */
+        if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
+            !str_eq(xml_get(cpu, "check"), "none"))
+                r = add_element(args, "cpu", cpu);
+        if (r >= 0)
+                r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
+        return r < 0 ? r : check_files(root, doc, json_get(args, "shared"), err);
 }

@@ -14,6 +14,7 @@
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/event.h"
 #include "helpers/guest/libvirt/fill.h"
+#include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
 #include "helpers/guest/libvirt/stack.h"
@@ -141,6 +142,8 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
                 return ceph_check_storage(connection, args, err);
         if (str_eq(op, "ceph-renew"))
                 return ceph_renew_storage(connection, args, ret, err);
+        if (str_eq(op, "fit"))
+                return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, err);
         if (str_skip(op, "migrate-"))
                 return migrate_run(connection, str_skip(op, "migrate-"), args, ret, err);
         if (str_skip(op, "domain-"))

@@ -52,7 +52,7 @@ const migrationForm = ({ ha, migration, migration_unsecure, max_workers }: Store
   current: { type: migration_unsecure === '1' ? 'insecure' : 'secure', ...migration, ...ha, max_workers },
   derive: ({ type, network, shutdown_policy }) => ({
     migration: pairs({ type, network }),
-    ha: pairs({ shutdown_policy }),
+    ha: pairs({ shutdown_policy, overcommit: ha?.overcommit }),
   }),
   deletes: true,
   command: ['option', 'set'],

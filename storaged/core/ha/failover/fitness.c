@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A new definition, a failed start and a failover each cause a check. Nothing announces a change of the node itself. */
+#include "core/ha/failover/fitness.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "core/ha/failover/agent.h"
+#include "core/job/record.h"
+
+#define FIT_USEC (300 * USEC_PER_SEC)
+#define UNFIT_USEC (10 * USEC_PER_SEC)
+
+const char *ha_fitness_get_obstacle(const Resident *r)
+{
+        const HaAgent *a = r->core->ha_agent;
+
+        return resident_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
+}
+
+void ha_fitness_doubt(Resident *r)
+{
+        r->fit_due_usec = 0;
+        duty_want(r->core, &ha_fitness_duty, 0);
+}
+
+static void take_answer(Resident *r, int code, const struct storaged_error *why)
+{
+        HaAgent *a = r->core->ha_agent;
+        bool is_down = resident_is_domain(r) && (code == -ECONNREFUSED || code == -ENOPKG || code == -ETIMEDOUT);
+
+        if (!str_eq(ha_fitness_get_obstacle(r), code < 0 ? why->text : NULL))
+                duty_want(r->core, &ha_agent_duty, 0);
+        if (resident_is_domain(r))
+                a->libvirt = is_down ? *why : (struct storaged_error) STORAGED_ERROR_INIT;
+        if (!is_down)
+                (void) str_set(&r->unfit, code < 0 ? why->text : NULL); /* else the next check notes it */
+}
+
+void job_ha_fitness_check(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
+        int code;
+
+        r->fit_due_usec = now_usec() + FIT_USEC;
+        if (!id || !name)
+                return;
+        code = r->guest.runner->check_fit(j, id, name, &why);
+        r = resident_find(job_get_core(j), id);
+        if (r && code != -ENODATA && code != -ECANCELED)
+                take_answer(r, code, &why);
+        if (r && code < 0) {
+                r->fit_due_usec = MIN(r->fit_due_usec, now_usec() + UNFIT_USEC);
+                duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+        }
+}
+
+/* One resource in each run. While libvirt is down, one check speaks for all domains. */
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Resident *r, *next = NULL;
+        uint64_t now = now_usec();
+
+        (void) data, (void) err;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                if (!next || r->fit_due_usec < next->fit_due_usec)
+                        next = r;
+        if (next && next->fit_due_usec > now) {
+                duty_want(c, &ha_fitness_duty, next->fit_due_usec - now);
+        } else if (next) {
+                job_ha_fitness_check(j, next);
+                duty_want(c, &ha_fitness_duty, c->ha_agent->libvirt.code < 0 ? UNFIT_USEC : 0);
+        }
+        return 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
+        Resident *r;
+
+        if (!c->ha_agent || !file)
+                return;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                AUTO(freep) char *name = NULL;
+
+                if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))
+                        ha_fitness_doubt(r);
+        }
+}
+
+const Duty ha_fitness_duty = {
+        .name = "ha",
+        .id = "fitness",
+        .files = DUTY_FILES("priv/storaged/ha/guests*"),
+        .on_event = on_event,
+        .run = run,
+        .is_paced = true,
+};
