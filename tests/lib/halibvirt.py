@@ -57,6 +57,9 @@ class LibvirtNode(HaNode):
         for pid in filter(None, (self.pid_of(path.stem) for path in self.statuses.glob("*.pid"))):
             os.kill(pid, signal.SIGKILL)
             wait_until(lambda pid=pid: not process_state(pid), "the guest has ended")
+        for path in self.statuses.glob("swtpm/*.pid"):
+            with contextlib.suppress(OSError):
+                os.kill(int(path.read_text()), signal.SIGKILL)
         for folder in (self.statuses, *Path(self.root, "run/libvirt/storaged").iterdir()):  # the relays end with theirs
             shutil.rmtree(folder, ignore_errors=True)
 

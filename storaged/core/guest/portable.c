@@ -57,6 +57,19 @@ static bool has_shared(const Guest *g, enum need_role role, const StrList *share
         return false;
 }
 
+static bool has_default_nvram(const char *xml)
+{
+        return !strstr(xml, "</nvram>") || strstr(xml, "/var/lib/libvirt/qemu/nvram/");
+}
+
+static bool has_default_tpm(const char *xml)
+{
+        const char *backend = strstr(xml, "<backend type='emulator'"),
+                   *end = backend ? strstr(backend, "</tpm>") : NULL;
+
+        return end && !memmem(backend, (size_t) (end - backend), "<source ", strlen("<source "));
+}
+
 bool portable_is_interchangeable(const char *volid)
 {
         return strstr(volid, ":iso/") || strstr(volid, ":snippets/");
@@ -92,9 +105,10 @@ int portable_check(const Portable *p, const StrList *shared, struct storaged_err
         if (strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
             strstr(xml, "<backend type='passthrough'"))
                 return error_set(err, -EINVAL, "it uses a device of its host: detach that");
-        if (has_nvram && !has_shared(&p->guest, NEED_NVRAM, shared))
+        if (has_nvram && !(p->carries_firmware && has_default_nvram(xml)) && !has_shared(&p->guest, NEED_NVRAM, shared))
                 return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
-        if (strstr(xml, "<tpm ") && !has_shared(&p->guest, NEED_TPM, shared))
+        if (strstr(xml, "<tpm ") && !(p->carries_firmware && has_default_tpm(xml)) &&
+            !has_shared(&p->guest, NEED_TPM, shared))
                 return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
         GUEST_EACH_NEED (n, &p->guest)
                 if (check_need(n, shared, err) < 0)
@@ -194,6 +208,14 @@ int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
         if (r < 0 || i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
                 return r;
         return job_definition_sync(j, s.policy.resources[i].section->id, name, true, err);
+}
+
+int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
+                                    struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return lock_definition(j, id, &lock, err) ?: job_domain_publish_firmware(j, uuid, ret_paths, err);
 }
 
 void definition_forget(const Core *c, const char *id)

@@ -9,6 +9,8 @@
 typedef struct Portable {
         Domain domain;
         Guest guest;
+        bool carries_firmware; /* all nodes can take over the UEFI variables and TPM state that libvirt keeps by default
+                                */
 } Portable;
 
 void portable_deinit(Portable *p);
@@ -28,5 +30,8 @@ int portable_make_profile(const Portable *p, HaProfile *ret);
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
 /* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
+/* job_domain_publish_firmware() for the owner of the HA resource `id`. */
+int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
+                                    struct storaged_error *err);
 /* This node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?}: helpers/guest/libvirt/history.h. */
+/*
+ * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?}: see history.h and
+ * firmware.h in helpers/guest/libvirt.
+ */
 #include "core/guest/published-domain.h"
 
 #include "base/log.h"
@@ -18,22 +21,30 @@
 
 /* --- one guest */
 
+static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
+
+static void make_fit(json_object *record)
+{
+        if (strlen(json_text(record) ?: "") <= RECORD_BYTES_MAX)
+                return;
+        log_warning("guest %s has too many snapshots or checkpoints to take them to another node",
+                    json_get_string(record, "name"));
+        for (const char *const *key = history; *key; key++)
+                json_object_object_del(record, *key);
+}
+
 static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
                        struct storaged_error *err)
 {
-        static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
         int r = job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err);
-        bool fits;
 
         if (r < 0)
                 return r;
-        fits = strlen(json_text(*ret_domain) ?: "") <= RECORD_BYTES_MAX;
-        if (!fits)
-                log_warning("guest %s has too many snapshots or checkpoints to take them to another node", name);
         *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
         if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
-            (fits && json_copy_members(*ret_record, *ret_domain, history) < 0))
+            json_copy_members(*ret_record, *ret_domain, history) < 0)
                 return error_oom(err);
+        make_fit(*ret_record);
         return 0;
 }
 
@@ -47,6 +58,45 @@ static bool is_ours(Job *j, json_object *record)
         return str_eq(json_get_string(record, "node"), job_get_core(j)->node);
 }
 
+/* A guest may not boot without its firmware's state, so that has the first claim to the room in a record. */
+static int set_firmware(json_object *record, json_object *from, struct storaged_error *err)
+{
+        json_object_object_del(record, "firmware");
+        if (!json_get(from, "firmware"))
+                return 0;
+        if (json_add(record, "firmware", json_object_get(json_get(from, "firmware"))) < 0)
+                return error_oom(err);
+        make_fit(record);
+        return 0;
+}
+
+static int call_firmware(Job *j, const char *op, const char *xml, json_object *record, json_object **ret,
+                         struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("xml", xml);
+
+        if (json_add_bool01(args, "replace", !is_ours(j, record)) < 0 ||
+            json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
+                return error_oom(err);
+        return job_domain_call(j, op, NULL, args, ret, err);
+}
+
+int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL, *answer = NULL;
+        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+
+        if (r < 0 || !is_ours(j, record))
+                return r;
+        r = call_firmware(j, "read-firmware", json_get_string(record, "xml"), record, &answer, err);
+        JSON_EACH (path, json_get(answer, "paths"))
+                if (strlist_adds(ret_paths, json_object_get_string(path)) < 0)
+                        return error_oom(err);
+        if (r < 0 || json_object_equal(json_get(answer, "firmware"), json_get(record, "firmware")))
+                return r;
+        return set_firmware(record, answer, err) ?: job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+}
+
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
@@ -54,7 +104,7 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0)
-                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: write_if_changed(j, uuid, record, old, err);
+                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: set_firmware(record, old, err) ?: write_if_changed(j, uuid, record, old, err);
         if (r != -ENOSPC && r != -EFBIG)
                 return r;
         log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
@@ -72,7 +122,7 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
         return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
 }
 
-/* The guest runs as well without them, so a libvirt that refuses them does not keep it down. */
+/* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -81,6 +131,8 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, struct
 
         if (r >= 0 && !d.is_active)
                 r = job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        if (r >= 0 && json_get(record, "firmware"))
+                r = call_firmware(j, "write-firmware", xml, record, NULL, err);
         /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
         if (r < 0 || !record || is_ours(j, record) || !str_eq(json_get_string(record, "xml"), xml))
                 return r;

@@ -11,7 +11,9 @@ extern const Duty publish_domains_duty;
 void publish_domains_end(Core *c);
 /* For the owner of an HA guest. */
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
+/* After that: adds the UEFI variables and the TPM state that it has on this node, and appends their paths. */
+int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
 /* This node no longer has the guest. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
-/* Gives a stopped guest the snapshots and checkpoints that another node has published along with this definition. */
+/* Gives a stopped guest its firmware's state, and the snapshots and checkpoints published with this definition. */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, struct storaged_error *err);

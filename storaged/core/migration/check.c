@@ -56,14 +56,18 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
         return 0;
 }
 
-/* A live migration carries this state along with the memory. */
-static int check_firmware(const Guest *g, const char *xml, struct storaged_error *err)
+/* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
+static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
 {
         GUEST_EACH_NEED (need, g)
                 if (need->role == NEED_NVRAM && !need->volid && need->path &&
                     strstr(need->path, "/libvirt/qemu/nvram/"))
-                        return error_set(err, -EXDEV, "its UEFI variables are only on this node: migrate it online");
-        if (strstr(xml, "<backend type='emulator'"))
+                        return m->is_online ? error_set(err, -EXDEV,
+                                                        "a paused guest would arrive without its UEFI variables: "
+                                                        "resume it first")
+                                            : error_set(err, -EXDEV,
+                                                        "its UEFI variables are only on this node: migrate it online");
+        if (!m->is_online && strstr(m->xml, "<backend type='emulator'"))
                 return error_set(err, -EXDEV, "the state of its TPM is only on this node: migrate it online");
         return 0;
 }
@@ -121,7 +125,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         m->has_autostart = d.has_autostart;
         if (str_set(&m->name, g->name) < 0 || str_set(&m->upid, job_get_upid(j)) < 0)
                 return error_oom(err);
-        r = m->is_online ? 0 : check_firmware(g, m->xml, err);
+        r = m->was_running ? 0 : check_firmware(g, m, err);
         return r < 0 ? r : collect_volumes(j, g, &m->volumes, err);
 }
 

@@ -1,18 +1,21 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
+import base64
 import contextlib
+import json
 import os
 import re
 import signal
 import sys
 import time
+import zlib
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from hacase import process_state
 from halibvirt import LibvirtCase
-from harness import main, run
+from harness import main, needs_program, run
 from qemuguest import counts
 
 
@@ -91,20 +94,60 @@ class Libvirt(LibvirtCase):
         os.kill(self.n1.pid_of("web"), signal.SIGKILL)
         self.wait_runs("web", self.n2, self.n3)
 
-    def test_a_timeout_in_the_hook_costs_neither_autostart_nor_ha_a_try(self):
+    def test_a_lost_lock_in_the_hook_costs_neither_autostart_nor_ha_a_try(self):
         self.n1.virsh("autostart", "web")
         self.n1.d.stop()
         Path(self.n1.root, "run/storaged/autostart.json").unlink()
-        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:110@1"})
+        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:116@1"})
         self.wait(lambda: "started, because it has autostart" in self.n1.d.log, "autostart has tried again")
         self.assertIn("can't start all guests with autostart yet: guest web", self.n1.d.log)
         self.n1.virsh("destroy", "web")
         self.wait(lambda: not self.holders(), "its lease has ended")
         self.n1.d.stop()
-        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:110@1"})
+        self.n1.start(env={"STORAGED_FAULTS": "lease.before-write=error:116@1"})
         self.wait(lambda: self.ha("add", "vm:web", "--max_restart", "0", "--max_relocate", "0", check=False).rc == 0, "it is a resource")
         self.wait(lambda: "OK" in self.results(self.n1, "hastart"), "HA has tried again")
         self.assertEqual(len(self.results(self.n1, "hastart")), 2)
+
+    @needs_program("swtpm_setup")
+    def test_uefi_variables_and_the_tpm_follow_the_guest(self):
+        def files(n):
+            return Path(n.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd"), Path(n.root, f"var/lib/libvirt/swtpm/{uuid}/tpm2/tpm2-00.permall")
+
+        def mark(n, text):
+            with files(n)[0].open("r+b") as f:
+                f.seek(0xd000)  # far behind the last variable
+                f.write(text)
+
+        def published():
+            firmware = json.loads(Path(self.n2.pve, f"priv/storaged/domains/{uuid}.json").read_text()).get("firmware", {})
+            return [zlib.decompress(base64.b64decode(text)) for text in firmware.values()]
+
+        def check(n, text):
+            self.wait(lambda: n.runs("web") and self.results(n, "hastart"), f"it runs on {n.name}")
+            self.assertIn(text, files(n)[0].read_bytes())
+            self.assertIn(certificate, files(n)[1].read_bytes())
+        uuid = self.n1.virsh("domuuid", "web").out.strip()
+        run("mkdir", "-m", "777", self.n1.libvirtd.top + "/lib/swtpm-localca")
+        self.edit(self.n1, "<os>(.*)</devices>", r"<os firmware='efi'>\1<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm></devices>")
+        self.n1.virsh("start", "web", "--paused")
+        self.cli_refused(self.n1.d.pvesm("guest", "migrate", "web", "n2", "--online", check=False), text="resume it first")
+        certificate = re.search(b"swtpm-localca.{400}", files(self.n1)[1].read_bytes(), re.S)[0]
+        self.ha("add", "vm:web")
+        self.wait(lambda: self.record("web").get("state") == "started", "it is adopted")
+        mark(self.n1, b"first")
+        self.wait(lambda: published() == [file.read_bytes() for file in files(self.n1)], "a change is copied")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        check(self.n2, b"first")
+        self.n1.power_on()
+        self.ha("crm-command", "stop", "vm:web", "0")
+        self.wait_stopped()
+        mark(self.n2, b"second")
+        self.wait(lambda: self.ha("relocate", "vm:web", "n1", check=False).rc == 0, "n1 is back")
+        self.wait(lambda: self.record("web").get("owner") == "n1", "it is relocated")
+        self.ha("set", "vm:web", "--state", "started")
+        check(self.n1, b"second")
 
     def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
         self.use_qcow2()

@@ -238,7 +238,7 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned 
                         return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
                         resident_begin(r, step);
-                else if (resident_needs_sync(r))
+                else if (resident_needs_sync(r) || resident_has_new_firmware(r))
                         resident_begin(r, HA_STEP_WAIT);
         }
         return r->is_migrating ? MIGRATION_POLL_USEC : 0;

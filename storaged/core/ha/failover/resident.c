@@ -12,6 +12,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/timer.h"
 #include "core/guest/domain.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/admin.h"
@@ -24,6 +25,7 @@
 
 #define RETRY_USEC (2 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
+#define FIRMWARE_POLL_USEC USEC_PER_SEC /* a boot writes hundreds of times */
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
@@ -75,6 +77,8 @@ void resident_free(HaAgent *a, Resident *r)
         free(r->error);
         free(r->logged);
         free(r->unfit);
+        strlist_deinit(&r->firmware);
+        (void) sd_event_source_disable_unref(r->firmware_timer);
         free(r);
 }
 
@@ -113,6 +117,69 @@ bool resident_needs_sync(const Resident *r)
                r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
                (has_changed(r) || (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
+}
+
+/* --- its UEFI variables and TPM state */
+
+static uint64_t look_at_firmware(const Resident *r)
+{
+        uint64_t sum = 0;
+
+        for (size_t i = 0; i < r->firmware.n; i++) {
+                FsSeen seen;
+
+                sum += fs_look(r->firmware.items[i], &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
+        }
+        return sum;
+}
+
+/* While it migrates, the record may pass to the target at any time. */
+static bool may_save_firmware(const Resident *r)
+{
+        return resident_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
+               r->record.state != HA_STATE_FENCE;
+}
+
+bool resident_has_new_firmware(const Resident *r)
+{
+        return may_save_firmware(r) && (r->is_firmware_due || look_at_firmware(r) != r->firmware_seen) &&
+               now_usec() >= r->firmware_retry_usec;
+}
+
+static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *resident)
+{
+        Resident *r = resident;
+
+        (void) timer, (void) usec;
+        if (!r->is_busy && resident_has_new_firmware(r))
+                duty_want(r->core, &ha_agent_duty, 0);
+        if (r->is_owner && (r->firmware.n > 0 || r->is_firmware_due))
+                timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        return 0;
+}
+
+/* A failure is logged, and is no reason to keep the guest down on this node. */
+static int save_firmware(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+        const uint64_t seen = look_at_firmware(r);
+        StrList old = r->firmware;
+        int n;
+
+        if (!may_save_firmware(r))
+                return 0;
+        n = uuid.text[0] ? job_definition_publish_firmware(j, r->guest.id, uuid.text, &paths, err) : 0;
+        if (n < 0 && n != -EAGAIN && !r->is_firmware_due)
+                log_warning("%s: can't copy its UEFI variables and TPM state to the cluster: %s", r->guest.id,
+                            err->text);
+        r->is_firmware_due = n < 0;
+        r->firmware_retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
+        r->firmware_seen = seen;
+        r->firmware = paths;
+        paths = old;
+        timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        return n;
 }
 
 /* --- its process */
@@ -304,7 +371,8 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
         r->synced = before;
         r->profiled = live;
         r->has_new_config = false;
-        return 0;
+        n = save_firmware(j, r, err);
+        return r->record.is_guarded ? job_check_stop(j, err) : n;
 }
 
 static int clean_up(Job *j, Resident *r, struct storaged_error *err)
@@ -316,6 +384,16 @@ static int clean_up(Job *j, Resident *r, struct storaged_error *err)
             r->guest.runner->clean_up(j, &r->guest, &why) < 0)
                 log_warning("%s: %s", r->guest.id, why.text);
         return job_check_stop(j, err);
+}
+
+/* The next node must get the firmware's last state. */
+static int answer_stopped(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (r->record.state == HA_STATE_RELOCATE && save_firmware(j, r, &why) < 0)
+                return answer(r, HA_OUTCOME_FAILED, &why);
+        return answer(r, HA_OUTCOME_STOPPED, NULL);
 }
 
 static int report(Job *j, Resident *r, struct storaged_error *err)
@@ -330,7 +408,7 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
         if (n < 0 && (!is_optional || n == -ECANCELED))
                 return n;
         n = find(j, r, false, &(HaSighting) { 0 }, err);
-        return n < 0 ? n : answer(r, r->pid > 0 ? HA_OUTCOME_RUNNING : HA_OUTCOME_STOPPED, NULL);
+        return n < 0 ? n : r->pid > 0 ? answer(r, HA_OUTCOME_RUNNING, NULL) : answer_stopped(j, r);
 }
 
 /* QEMU's words for a lock that could not be seen before: on a file that is no volume, or in NFS's grace period. */
@@ -425,11 +503,13 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
         if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
         n = end_copy(j, r, r->record.stop_timeout_s >= 0 ? (unsigned) r->record.stop_timeout_s : STOP_TIMEOUT_S, err);
+        if (r->core->ha_agent->is_stopping && r->firmware.n > 0)
+                (void) save_firmware(j, r, &why);
         /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
         if (n < 0 || r->is_starting || r->core->ha_agent->is_stopping)
                 return n;
         if (r->pid == 0)
-                return answer(r, HA_OUTCOME_STOPPED, NULL);
+                return answer_stopped(j, r);
         (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
@@ -562,6 +642,8 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
                 return n;
         }
         r->is_known = true;
+        if (resident_has_new_firmware(r))
+                (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
         return resident_needs_sync(r) ? synchronize(j, r, err) : 0;
 }
 

@@ -31,6 +31,12 @@ typedef struct Resident {
         enum ha_identity identity; /* a namesake counts as neither defined nor running */
         FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
+        StrList firmware;             /* the files with its UEFI variables and TPM state */
+        uint64_t firmware_seen;       /* their state, when they were last copied */
+        uint64_t firmware_retry_usec; /* no copy begins before this */
+        bool is_firmware_due;         /* the last one has failed */
+        sd_event_source *firmware_timer;
+
         char *unfit;           /* why it would not start here; or NULL */
         uint64_t fit_due_usec; /* when that is checked again */
 
@@ -81,3 +87,4 @@ bool resident_is_domain(const Resident *r);
 bool resident_has_namesake(const Resident *r);
 /* Whether its definition has changed here, and the cluster's copy has to follow. */
 bool resident_needs_sync(const Resident *r);
+bool resident_has_new_firmware(const Resident *r);

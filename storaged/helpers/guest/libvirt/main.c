@@ -14,6 +14,7 @@
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/event.h"
 #include "helpers/guest/libvirt/fill.h"
+#include "helpers/guest/libvirt/firmware.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
@@ -174,6 +175,10 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         lookup_forget();
         if (str_eq(op, "read-event"))
                 return event_read(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
+        if (str_eq(op, "read-firmware"))
+                return firmware_read(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
+        if (str_eq(op, "write-firmware"))
+                return firmware_write(json_get_string(call, "root") ?: "", json_get(call, "args"), err);
         if (str_eq(op, "probe"))
                 return event_probe(json_get(call, "args"), ret);
         if (str_eq(op, "read-status"))

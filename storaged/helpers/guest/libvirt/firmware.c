@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Only libvirt's default places count: any other may be a volume, which needs no copy. */
+#include "helpers/guest/libvirt/firmware.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "helpers/guest/libvirt/disk-xml.h"
+#include "helpers/guest/libvirt/domain.h"
+#include "wire/json-rows.h"
+#include "wire/protocol/join.h"
+
+#define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
+#define TPM_DIRECTORY "/var/lib/libvirt/swtpm/"
+#define FILE_MAX (65u << 20) /* the flash of an ARM guest has 64 MiB, nearly all empty */
+
+enum kind { KIND_NVRAM, KIND_TPM, KIND_MAX };
+
+static const char *const kinds[KIND_MAX] = { "nvram", "tpm" };
+
+typedef struct Files {
+        char *paths[KIND_MAX]; /* NULL: the guest has none on its node */
+} Files;
+
+static void files_deinit(Files *f)
+{
+        for (size_t i = 0; i < KIND_MAX; i++)
+                free(f->paths[i]);
+}
+
+/* A site may share these directories among its nodes. Then a copy could only be older. */
+static bool is_shared(const char *root, const char *directory)
+{
+        AUTO(freep) char *path = NULL;
+        struct statfs st;
+
+        return str_printf(&path, "%s%s", root, directory) >= 0 && statfs(path, &st) == 0 &&
+               (st.f_type == NFS_SUPER_MAGIC || st.f_type == CEPH_SUPER_MAGIC || st.f_type == FUSE_SUPER_MAGIC);
+}
+
+/* With firmware='efi', libvirt may name the file only while the guest runs. */
+static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
+{
+        const xmlNode *os = xml_child(domain, "os"), *nvram = xml_child(os, "nvram"),
+                      *source = xml_child(nvram, "source");
+        AUTO(freep)
+        char *name = (char *) xmlNodeGetContent(xml_child(domain, "name")), *text = (char *) xmlNodeGetContent(nvram);
+        const char *path = (source ? xml_get(source, "file") : text) ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
+
+        if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name || is_shared(root, NVRAM_DIRECTORY))
+                return 0;
+        if (!source && !*path)
+                return str_printf(ret, "%s" NVRAM_DIRECTORY "%s_VARS.fd", root, name);
+        return file ? str_printf(ret, "%s%s", root, path) : 0;
+}
+
+static int locate_tpm(const char *root, const xmlNode *domain, char **ret)
+{
+        const xmlNode *backend = xml_child(xml_child(xml_child(domain, "devices"), "tpm"), "backend");
+        AUTO(freep) char *uuid = (char *) xmlNodeGetContent(xml_child(domain, "uuid"));
+
+        if (!str_eq(xml_get(backend, "type"), "emulator") || xml_child(backend, "source") || !uuid ||
+            is_shared(root, TPM_DIRECTORY))
+                return 0;
+        return str_printf(ret, "%s" TPM_DIRECTORY "%s/%s-00.permall", root, uuid,
+                          str_eq(xml_get(backend, "version"), "1.2") ? "tpm1.2/tpm" : "tpm2/tpm2");
+}
+
+static int locate(const char *root, json_object *args, Files *ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
+
+        return r ?: locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]) ?: locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]);
+}
+
+/* QEMU writes in place, so only two equal readings are of one moment. */
+static int pack(const char *path, char **ret)
+{
+        AUTO(freep) char *data = NULL, *again = NULL, *packed = NULL;
+        size_t len = 0, len_again = 0;
+        int r = fs_read_file(path, FILE_MAX, &data, &len) ?: fs_read_file(path, FILE_MAX, &again, &len_again);
+        uLongf size = compressBound(len);
+
+        if (r < 0)
+                return r;
+        if (len != len_again || memcmp(data, again, len) != 0)
+                return -EAGAIN;
+        packed = malloc(size);
+        if (packed && compress((Bytef *) packed, &size, (const Bytef *) data, len) == Z_OK)
+                *ret = join_encode_base64(packed, size);
+        return *ret ? 0 : -ENOMEM;
+}
+
+int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(files_deinit) Files files = { 0 };
+        AUTO_JSON *answer = json_object_new_object();
+        int r = locate(root, args, &files, err);
+
+        for (size_t i = 0; r >= 0 && i < KIND_MAX; i++) {
+                AUTO(freep) char *text = NULL;
+
+                if (!files.paths[i])
+                        continue;
+                r = pack(files.paths[i], &text);
+                if (r < 0 && r != -ENOENT)
+                        return error_set(err, r, "can't read %s: %s", files.paths[i], strerror(-r));
+                r = json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i],
+                                    text ?: json_get_string(json_get(args, "firmware"), kinds[i]))
+                            ?: json_push_unique(json_ensure(answer, "paths", json_object_new_array), files.paths[i]);
+        }
+        *ret = TAKE(answer);
+        return r;
+}
+
+/* swtpm runs as another user, who must get through the new directories. libvirt hands it the last one at a start. */
+static int store(const char *path, const char *data, size_t len)
+{
+        AUTO(freep) char *copy = strdup(path);
+        const char *directory = copy ? dirname(copy) : NULL;
+        mode_t mask = umask(0);
+        int r = directory ? fs_mkdir_p(directory, 0711) : -ENOMEM;
+        struct stat st;
+
+        (void) umask(mask);
+        if (r >= 0)
+                r = fs_write_atomic(path, data, len, 0600);
+        return r >= 0 && (stat(directory, &st) < 0 || chown(path, st.st_uid, st.st_gid) < 0) ? -errno : r;
+}
+
+static int unpack(const char *path, const char *text, bool replaces)
+{
+        AUTO(freep) char *data = malloc(FILE_MAX), *old = NULL, *aside = NULL;
+        AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
+        uLongf len = FILE_MAX;
+        size_t old_len = 0;
+        int r = data ? fs_read_file(path, FILE_MAX, &old, &old_len) : -ENOMEM;
+
+        if (r < 0 ? r != -ENOENT : !replaces)
+                return r;
+        if (join_decode_base64(text, &packed) < 0 ||
+            uncompress((Bytef *) data, &len, (const Bytef *) packed.data, packed.len) != Z_OK)
+                return -EBADMSG;
+        if (!old)
+                return store(path, data, len);
+        if (old_len == len && memcmp(old, data, len) == 0)
+                return 0;
+        return str_printf(&aside, "%s.replaced", path) ?: store(aside, old, old_len) ?: store(path, data, len);
+}
+
+int firmware_write(const char *root, json_object *args, struct storaged_error *err)
+{
+        AUTO(files_deinit) Files files = { 0 };
+        int r = locate(root, args, &files, err);
+
+        for (size_t i = 0; r >= 0 && i < KIND_MAX; i++) {
+                const char *text = json_get_string(json_get(args, "firmware"), kinds[i]);
+
+                r = files.paths[i] && text ? unpack(files.paths[i], text, json_get_bool(args, "replace", false)) : 0;
+                if (r < 0)
+                        return error_set(err, r, "can't write %s: %s", files.paths[i], strerror(-r));
+        }
+        return r;
+}

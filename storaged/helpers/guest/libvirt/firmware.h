@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The UEFI variables and the TPM state that libvirt keeps on a guest's node. Both calls take args["xml"], and work
+ * without libvirtd. args["firmware"] is {KIND: a file, compressed and in Base64}.
+ */
+#pragma once
+
+#include <storaged/error.h>
+
+#include "wire/json.h"
+
+/* Answers {"firmware": that of `args`, updated from the files that exist; "paths": where they would be}. */
+int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
+/* Creates the missing files. With args["replace"] it also replaces those that differ, and keeps them as *.replaced. */
+int firmware_write(const char *root, json_object *args, struct storaged_error *err);
