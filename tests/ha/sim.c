@@ -2,10 +2,13 @@
 #include "sim.h"
 
 #define CHAOS_USEC SECONDS(240)
+#define START_ORDERS 3
+#define STARTS_USEC SECONDS(15) /* for all guests, in their order */
 
 const char *const mutant_names[MUTANT_MAX] = {
-        "none",         "no-wait",    "no-pause", "cached-quorum", "thaw-unasked", "no-number",
-        "timers-first", "stale-thaw", "no-fence", "no-reset",      "unguarded",    "no-target",
+        "none",      "no-wait",      "no-pause",   "cached-quorum", "thaw-unasked",
+        "no-number", "timers-first", "stale-thaw", "no-fence",      "no-reset",
+        "unguarded", "no-target",    "any-quorum", "all-fit",       "endless-order",
 };
 
 typedef struct Sim {
@@ -90,7 +93,7 @@ static void make_guest(Sim *s, const char *id)
                         failback, max_restart, max_relocate, one_in(s, 4) ? "\tgroup g\n" : "");
         g->facts.can_migrate = !one_in(s, 4);
         g->facts.memory = 1 + (uint64_t) roll(s, 4);
-        g->facts.start_order = one_in(s, 2) ? UINT64_MAX : (uint64_t) roll(s, 3);
+        g->facts.start_order = one_in(s, 2) ? UINT64_MAX : (uint64_t) roll(s, START_ORDERS);
         g->storages[g->facts.n_storages++] = roll(s, 2);
         if (one_in(s, 6))
                 g->storages[g->facts.n_storages++] = 2;
@@ -332,6 +335,39 @@ static void heal(World *w)
         world_check_rest(w, true);
 }
 
+static void run_for(World *w, uint64_t usec)
+{
+        for (uint64_t end = w->now + usec; w->now < end && !w->broken;)
+                world_tick(w);
+}
+
+/* One lasting fault in a cluster at rest: a node dies, or all guests crash while its starts hang. */
+static void check_liveness(Sim *s)
+{
+        World *w = s->w;
+        int node = roll(s, w->n_nodes);
+        bool hangs = one_in(s, 2);
+        unsigned watched = 0;
+
+        run_for(w, SECONDS(HA_STABLE_S));
+        VEC_EACH (g, &w->guests) {
+                g->starts.times = g->moves.times = g->blocked_starts = 0;
+                watched |= (unsigned) (world_find_running(w, g) != HA_NONE) << (g - w->guests.items);
+                if (hangs)
+                        world_crash_guest(w, g);
+        }
+        w->stay_off = true;
+        if (hangs)
+                world_set_fault(w, node, FAULT_STARTS_HANG, FOR_EVER);
+        else
+                world_power_off(w, node);
+        run_for(w, STARTS_USEC + (hangs ? SECONDS(HA_START_ORDER_S * START_ORDERS)
+                                        : w->detect_usec + SECONDS(w->watchdog_s + HA_PROOF_MARGIN_S)));
+        VEC_EACH (g, &w->guests)
+                if (watched & 1U << (g - w->guests.items))
+                        world_check_recovered(w, g);
+}
+
 SimResult sim_run(uint64_t seed, enum mutant mutant, bool is_verbose)
 {
         AUTO(world_freep) World *w = world_new();
@@ -347,6 +383,8 @@ SimResult sim_run(uint64_t seed, enum mutant mutant, bool is_verbose)
                 world_power_on(w, i);
         run_chaos(&s);
         heal(w);
+        if (one_in(&s, 3))
+                check_liveness(&s);
         result = (SimResult) { .broken = w->broken, .failovers = w->failovers, .moves = w->moves, .kills = s.kills };
         memcpy(result.complaint, w->complaint, sizeof(result.complaint));
         for (int i = 0; i < w->n_nodes; i++)

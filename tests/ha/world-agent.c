@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A node's guard and agent, and the guests that they act on. */
+#include "cluster/pulse.h"
 #include "world.h"
 
 #define WORK_USEC SECONDS(1)
@@ -71,12 +72,18 @@ static HaGuardFacts get_guard_facts(const World *w, int node)
 void world_run_guard(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
+        const uint32_t majority = (uint32_t) w->n_nodes / 2 + 1;
+        const bool is_forced = world_has_fault(w, node, FAULT_QUORUM_FORCED);
+        const PulseBeat beat = { .is_quorate = n->is_called_quorate || is_forced,
+                                 .votes = (uint32_t) __builtin_popcountll(n->ring),
+                                 .threshold = is_forced ? 1 : majority };
         HaGuardFacts facts;
         HaGuardVerdict verdict;
 
         if (world_has_fault(w, node, FAULT_GUARD_STALLS))
                 return;
-        if (n->is_called_quorate && ((n->is_whole && n->whole_usec < w->now) || w->mutant == MUTANT_CACHED_QUORUM))
+        if (pulse_beat_is_majority(&beat, w->mutant == MUTANT_ANY_QUORUM ? 0 : majority) &&
+            ((n->is_whole && n->whole_usec < w->now) || w->mutant == MUTANT_CACHED_QUORUM))
                 ha_guard_note_pulse(&n->guard, w->now - TICK);
         if (w->mutant == MUTANT_THAW_UNASKED && n->guard.is_paused && ha_guard_resume(&n->guard, w->now, w->now))
                 thaw(w, node);
@@ -195,7 +202,8 @@ static void continue_work(World *w, WorldGuest *g, int node)
 {
         const Copy *c = &g->copies[node];
 
-        if (c->work == HA_STEP_WAIT || c->is_paused || w->now < c->work_due)
+        if (c->work == HA_STEP_WAIT || c->is_paused || w->now < c->work_due ||
+            (c->work == HA_STEP_START && world_has_fault(w, node, FAULT_STARTS_HANG)))
                 return;
         if (c->work == HA_STEP_START)
                 finish_start(w, g, node);

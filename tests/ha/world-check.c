@@ -7,6 +7,7 @@
  *   4. Only a node that was lost is fenced, so never one for a failed action.
  *   5. Without faults, everything comes to rest, and each resource is as requested or says why not.
  *   6. Killing any process at any step changes none of this. The simulator does so while it checks the others.
+ *   7. After one lasting fault, a guest runs again within a bound if a fit node has room for it.
  */
 #include "world.h"
 
@@ -158,6 +159,17 @@ static void check_guest(World *w, const WorldGuest *g, bool is_healed)
                 if (i != node && has_room(w, g, i))
                         world_break(w, 5, "%s gives the reason '%s', but could run on %s", g->id,
                                     ha_reason_names[reason], w->names[i]);
+}
+
+void world_check_recovered(World *w, const WorldGuest *g)
+{
+        if (!is_managed(g) || g->request != HA_REQUEST_STARTED || g->record.is_unstoppable ||
+            world_find_running(w, g) != HA_NONE)
+                return;
+        for (int i = 0; i < w->n_nodes; i++)
+                if (w->nodes[i].is_on && has_room(w, g, i))
+                        world_break(w, 7, "%s could run on %s, but is still down with the reason '%s'", g->id,
+                                    w->names[i], ha_reason_names[g->status.reason]);
 }
 
 void world_check_rest(World *w, bool is_healed)

@@ -137,6 +137,10 @@ static void mutate(const World *w, Snapshot *s)
         for (int i = 0; i < w->policy.n_resources && w->mutant == MUTANT_NO_TARGET; i++)
                 if (s->records[i].state == HA_STATE_FENCE)
                         s->records[i].target = HA_NONE;
+        for (int i = 0; i < w->policy.n_resources && w->mutant == MUTANT_ALL_FIT; i++)
+                s->facts[i].unfit = 0;
+        for (int i = 0; i < w->policy.n_resources && w->mutant == MUTANT_ENDLESS_ORDER; i++)
+                s->facts[i].order_usec = 0;
 }
 
 /* --- what it writes and does */
@@ -160,6 +164,9 @@ static void write_records(World *w, const HaCluster *read, const HaDecision *d, 
                     (g->index == HA_NONE ? g->record.state == HA_STATE_NEW
                                          : d->records[g->index].number == read->records[g->index].number))
                         continue;
+                if (g->index != HA_NONE && (d->records[g->index].order != g->record.order ||
+                                            d->records[g->index].is_queued != g->record.is_queued))
+                        g->facts.order_usec = w->now;
                 g->record = g->index == HA_NONE ? HA_RECORD_INIT : d->records[g->index];
                 n_writes--;
                 world_note(w, "record of %s: %s, owner %d, target %d%s%s%s", g->id, ha_state_names[g->record.state],
@@ -315,15 +322,19 @@ static void take_events(World *w, int node)
 
 static bool is_in_charge(const World *w, int node)
 {
-        HaNodeSet members = w->nodes[node].view.members;
+        HaNodeSet members = w->nodes[node].view.members, alive = 0, fenced = 0, claiming = 0;
 
         if (!world_is_majority(w, members))
                 return false;
-        HA_EACH_NODE (i, members)
+        for (int i = 0; i < w->n_storages; i++)
+                fenced |= w->storages[i].fenced;
+        HA_EACH_NODE (i, members) {
+                claiming |= w->nodes[i].manager.since_usec > 0 ? ha_node_bit(i) : 0;
                 if (!world_has_fault(w, i, FAULT_STORAGED_DEAD) && !world_has_fault(w, i, FAULT_MANAGER_STOPPED) &&
                     !world_has_fault(w, i, FAULT_FILES_FAIL))
-                        return i == node;
-        return false;
+                        alive |= ha_node_bit(i);
+        }
+        return ha_elect(alive, fenced, claiming) == node;
 }
 
 int world_find_manager(const World *w)

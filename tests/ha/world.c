@@ -136,10 +136,10 @@ bool world_has_fault(const World *w, int node, enum fault fault)
 void world_set_fault(World *w, int node, enum fault fault, uint64_t until_usec)
 {
         static const char *const names[FAULT_MAX] = {
-                "is isolated",           "Corosync hangs",     "the guard stalls",       "storaged stalls",
-                "storaged is dead",      "the manager stalls", "the manager is stopped", "events are late",
-                "answers are lost",      "files fail",         "pausing fails",          "its fence fails",
-                "its power agent fails",
+                "is isolated",           "Corosync hangs",       "the guard stalls",       "storaged stalls",
+                "storaged is dead",      "the manager stalls",   "the manager is stopped", "events are late",
+                "answers are lost",      "files fail",           "pausing fails",          "its fence fails",
+                "its power agent fails", "its quorum is forced", "its starts hang",
         };
 
         w->nodes[node].faults[fault] = until_usec;

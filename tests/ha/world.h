@@ -29,6 +29,10 @@ enum mutant {
         MUTANT_NO_RESET,      /* the guard feeds although a storage can't fence */
         MUTANT_UNGUARDED,     /* the manager trusts the guard with a guest that it does not know */
         MUTANT_NO_TARGET,     /* it forgets that the guest of a lost node was migrating */
+        MUTANT_ANY_QUORUM,    /* the guard takes a forced quorum for a majority */
+        /* These only keep guests down. */
+        MUTANT_ALL_FIT,       /* the manager ignores the nodes' checks */
+        MUTANT_ENDLESS_ORDER, /* a start that hangs holds up the later ones for ever */
         MUTANT_MAX,
 };
 
@@ -47,6 +51,8 @@ enum fault {
         FAULT_PAUSE_FAILS,
         FAULT_FENCE_FAILS,
         FAULT_POWER_AGENT_FAILS,
+        FAULT_QUORUM_FORCED, /* only its guard sees that: the world has one copy of the files */
+        FAULT_STARTS_HANG,
         FAULT_MAX,
 };
 
@@ -244,5 +250,7 @@ void world_check_copies(World *w);
 void world_check_entry(World *w, const WorldGuest *g, int node);
 /* Invariant 4: a manager has just decided to mark it down. */
 void world_check_fence(World *w, int node);
+/* Invariant 7, for a guest whose time is up. */
+void world_check_recovered(World *w, const WorldGuest *g);
 /* Invariant 5, and that the rules hold. `is_healed`: all nodes are on, without faults. */
 void world_check_rest(World *w, bool is_healed);

@@ -262,6 +262,19 @@ class ShortOutage(Case):
         self.n3.d.alloc("shared", 100)
         wait_locks("storaged-luns", "script")
 
+    def test_a_manager_that_was_cut_off_leaves_its_successor_in_office(self):
+        self.add_guests(web=self.n3)
+        for n in self.others(self.n1):
+            n.d.stop()
+        self.wait(lambda: self.stored("beats/n1").get("manager"), "n1 is the manager")
+        for n in self.others(self.n1):
+            n.start()
+        self.assertIs(self.manager(), self.n1)
+        self.n1.stop_network()
+        self.wait(lambda: any(self.stored(f"beats/{n.name}").get("manager") for n in self.others(self.n1)), "it has a successor")
+        self.n1.start_network()
+        self.assertIsNot(self.manager(), self.n1)
+
     def test_a_node_that_was_cut_off_leaves_the_manager_in_office(self):
         self.add_guests(web=self.n3)
         self.n1.d.stop()
@@ -421,7 +434,8 @@ class Requests(Case):
             fcntl.flock(f, fcntl.LOCK_EX)
             self.write_ha("resources.cfg", "".join(f"unit: {name}\n\tvolumes {volume}\n\tmax_restart 0\n\tmax_relocate 0\n\n"
                                                    for name, volume in zip(names, volumes)))
-            self.wait(lambda: sum(map(self.n2.starts_of, names)) >= 8 and all(self.record(name)["state"] == "started" for name in names), "all are due")
+            self.wait(lambda: sum(map(self.n2.starts_of, names)) >= 8 and all(self.record(name)["state"] == "started" for name in names),
+                      "all are due")
             self.assertEqual(len(self.n2.d.get("/nodes/n2/tasks", typefilter="hastart", source="active")), 8)
         self.wait(lambda: all(map(self.n2.runs, names)), "all run")
         self.assertRegex(self.n2.d.log, "unit:u0: .*(timed out|not answer)")

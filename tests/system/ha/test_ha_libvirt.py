@@ -129,7 +129,8 @@ class Libvirt(LibvirtCase):
             self.assertIn(certificate, files(n)[1].read_bytes())
         uuid = self.n1.virsh("domuuid", "web").out.strip()
         run("mkdir", "-m", "777", self.n1.libvirtd.top + "/lib/swtpm-localca")
-        self.edit(self.n1, "<os>(.*)</devices>", r"<os firmware='efi'>\1<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm></devices>")
+        self.edit(self.n1, "<os>(.*)</devices>",
+                  r"<os firmware='efi'>\1<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm></devices>")
         self.n1.virsh("start", "web", "--paused")
         self.cli_refused(self.n1.d.pvesm("guest", "migrate", "web", "n2", "--online", check=False), text="resume it first")
         certificate = re.search(b"swtpm-localca.{400}", files(self.n1)[1].read_bytes(), re.S)[0]

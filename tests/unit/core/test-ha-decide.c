@@ -399,6 +399,17 @@ static void a_large_cluster_takes_milliseconds(void **state)
         assert_true(each_usec < 100 * USEC_PER_MSEC); /* also with sanitizers */
 }
 
+static void a_manager_stays_in_office_unless_it_is_fenced(void **state)
+{
+        (void) state;
+        assert_int_equal(ha_elect(0, 0, 1), HA_NONE);
+        assert_int_equal(ha_elect(6, 0, 1), 1);
+        assert_int_equal(ha_elect(7, 0, 4), 2);
+        assert_int_equal(ha_elect(7, 0, 6), 1);
+        assert_int_equal(ha_elect(7, 1, 1), 1);
+        assert_int_equal(ha_elect(4, 4, 0), 2);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -418,6 +429,7 @@ int main(void)
                 cmocka_unit_test(records_may_name_a_node_that_was_removed),
                 cmocka_unit_test(commands_are_refused_with_the_reason),
                 cmocka_unit_test(the_plan_says_what_keeps_a_failure_from_being_absorbed),
+                cmocka_unit_test(a_manager_stays_in_office_unless_it_is_fenced),
                 cmocka_unit_test(a_large_cluster_takes_milliseconds),
         };
 

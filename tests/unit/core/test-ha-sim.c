@@ -38,7 +38,7 @@ static bool is_caught(uint64_t seed, enum mutant mutant)
 {
         int broken = sim_run(seed, mutant, false).broken;
 
-        return broken >= 1 && broken <= 4;
+        return mutant >= MUTANT_ALL_FIT ? broken == 7 : broken >= 1 && broken <= 4;
 }
 
 static void each_mutant_fails_a_seed_that_the_real_code_passes(void **state)

@@ -22,6 +22,7 @@ typedef struct HaPresence {
         json_object *files; /* {NODE: its last stored beat} */
         int fd;             /* for beats.h */
         bool is_hearing;
+        bool was_out;         /* of the majority, since the last reading: the others may have a new manager */
         bool may_have_missed; /* some that were sent */
         json_object *seen;    /* {SUBJECT: {"value", "usec"}} */
         json_object *fenced;  /* core/nodes/fenced.h */
@@ -63,29 +64,25 @@ uint64_t ha_presence_get_beat(const Core *c, const char *node)
         return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
 }
 
-/* A manager stays in office, because a new one starts each wait again. */
-static const char *choose_among(const Core *c, bool is_fenced)
+const char *ha_presence_get_manager(const Core *c)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        const char *first = NULL;
+        HaNodeSet alive = 0, fenced = 0, claiming = 0;
+        int chosen;
 
-        for (size_t i = 0; membership_is_majority(c->members) && i < n; i++) {
+        if (!c->ha || c->ha->was_out || !membership_is_majority(c->members))
+                return NULL;
+        for (int i = 0; (size_t) i < n && i < HA_NODES_MAX; i++) {
                 const char *node = members[i].name;
 
-                if (!ha_presence_is_alive(c, node) || fenced_has(c->ha->fenced, node) != is_fenced)
-                        continue;
+                alive |= ha_presence_is_alive(c, node) ? ha_node_bit(i) : 0;
+                fenced |= fenced_has(c->ha->fenced, node) ? ha_node_bit(i) : 0;
                 if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
-                        return node;
-                first = first ?: node;
+                        claiming |= ha_node_bit(i);
         }
-        return first;
-}
-
-/* A fenced node is the last resort: it can switch the power and raise alarms, but can neither fence nor unfence. */
-const char *ha_presence_get_manager(const Core *c)
-{
-        return choose_among(c, false) ?: choose_among(c, true);
+        chosen = ha_elect(alive, fenced, claiming);
+        return chosen == HA_NONE ? NULL : members[chosen].name;
 }
 
 uint64_t ha_presence_get_manager_usec(const Core *c)
@@ -271,6 +268,7 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         if (c->ha->may_have_missed)
                 c->ha->members_usec = now_usec();
         c->ha->may_have_missed = false;
+        c->ha->was_out = !membership_is_majority(c->members);
         read_fenced(j, c->ha);
         elect(c);
         return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
@@ -281,6 +279,7 @@ static void on_event(Core *c, const DutyEvent *e)
         if (c->is_stopping || (!c->ha && !ha_is_used(c)))
                 return;
         if (c->ha && e->trigger == DUTY_ON_MEMBERS) {
+                c->ha->was_out |= !membership_is_majority(c->members);
                 c->ha->members_usec = now_usec();
                 elect(c);
         }

@@ -120,6 +120,17 @@ bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
         return n->state == HA_NODE_UP && f->is_member && f->is_answering && !f->is_fenced;
 }
 
+/*
+ * A manager stays in office, because a new one starts each wait again. A fenced node is the last resort: it can switch
+ * the power and raise alarms, but can neither fence nor unfence.
+ */
+int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming)
+{
+        HaNodeSet able = alive & ~fenced ?: alive;
+
+        return able ? ha_first_node(able & claiming ?: able) : HA_NONE;
+}
+
 void ha_node_set_down(HaNodeRecord *n)
 {
         n->state = HA_NODE_DOWN;

@@ -242,5 +242,7 @@ enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 bool ha_node_is_stopping(const HaNodeRecord *n);
 /* Whether the node is up, and can be given work. */
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f);
+/* The manager among the nodes that are `alive`, or HA_NONE. `claiming`: those that say that they are it. */
+int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming);
 /* Marks the node down, without a proof yet. The caller raises the number. */
 void ha_node_set_down(HaNodeRecord *n);

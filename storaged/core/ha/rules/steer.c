@@ -189,6 +189,8 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         HaRecord *r = &round->d->records[i];
         HaNodeSet unfit = outcome == HA_OUTCOME_ENDED ? 0 : round->c->facts[i].unfit & ha_node_bit(r->owner);
 
+        if (outcome == HA_OUTCOME_ENDED) /* what kept it from migrating does not keep it from starting elsewhere */
+                r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;
                 keep_running(round, i);
