@@ -43,6 +43,9 @@ class Case(HaCase):
         boot = Path(n.root, "boot_id").read_text().strip()
         self.wait(lambda: (self.node_record(n).get("state"), self.node_record(n).get("boot")) == ("up", boot), f"{n.name} is up")
 
+    def last_beat(self, n):
+        return next(row["timestamp"] for row in n.d.get("/cluster/ha/status/current") if row["id"] == "lrm:" + n.name)
+
     def others(self, n):
         return [m for m in self.nodes if m is not n]
 
@@ -286,7 +289,7 @@ class ShortOutage(Case):
         self.n1.start_network()
         self.wait(self.n1.is_writable, "n1 is back")
         beats = set()
-        self.wait(lambda: beats.add(self.stored("beats/n1").get("usec")) or len(beats) > 2, "n1 has held an election")
+        self.wait(lambda: beats.add(self.last_beat(self.n1)) or len(beats) > 2, "n1 has held an election")
         self.assertIs(self.manager(), manager)
 
 
@@ -457,8 +460,8 @@ class Requests(Case):
         self.wait_state("web", "freeze")
         self.assertIn(("HA_DISARMED", "ha"), self.problems(self.n1))
         self.n3.stop_network()
-        end = self.stored("beats/n1")["usec"] + (self.watchdog_s + 8) * 1000000
-        self.wait(lambda: self.stored("beats/n1").get("usec", 0) > end, "the time of a failover has passed")
+        end = self.last_beat(self.n1) + self.watchdog_s + 8
+        self.wait(lambda: self.last_beat(self.n1) > end, "the time of a failover has passed")
         counts(self.guests["web"])
         self.n3.start_network()
         self.wait(lambda: len(self.n1.online()) == 3 and self.n3.is_writable(), "n3 is back")
