@@ -9,7 +9,8 @@ from harness import main, wait_until
 from labcase import LabCase
 
 SERVER = """modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
-mount -t tmpfs none /srv && rpcbind -w && rpc.mountd && exportfs -o ro,fsid=0,no_subtree_check 10.77.0.0/16:/srv && rpc.nfsd --no-udp --grace-time 10 4
+mount -t tmpfs none /srv && rpcbind -w && rpc.mountd && exportfs -o ro,fsid=0,no_subtree_check 10.77.0.0/16:/srv &&
+rpc.nfsd --no-udp --grace-time 10 4
 """
 
 
@@ -18,7 +19,8 @@ class Sites(LabCase):
     UP = ("--nodes", "2", "--luns", "0", "--lock", "none", "--cluster", "--storaged")
 
     def export(self, name, fsid, options="no_root_squash"):
-        self.must(2, f"mkdir -p /srv/{name} && mount -t tmpfs none /srv/{name} && exportfs -o rw,no_subtree_check,fsid={fsid},{options} 10.77.0.0/16:/srv/{name}")
+        self.must(2, f"mkdir -p /srv/{name} && mount -t tmpfs none /srv/{name} && "
+                     f"exportfs -o rw,no_subtree_check,fsid={fsid},{options} 10.77.0.0/16:/srv/{name}")
 
     def add(self, name, server="10.77.2.2", more="--nodes n1"):
         self.must(1, f"pvesm add nfs {name} --server {server} --export /{name} --options vers=4.2 {more}", timeout=120)

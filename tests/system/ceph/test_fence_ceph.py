@@ -127,8 +127,10 @@ class FileSystem(Base):
 
     def test_file_system_is_fenced(self):
         os.makedirs(f"{self.n1.root}/etc/pve/priv/ceph", exist_ok=True)
-        Path(self.n1.root, "etc/pve/priv/ceph/files.secret").write_text(mds_key(self.new_key("files", mon="allow r", mds="allow rw", osd="allow rw tag cephfs data=*")) + "\n")
-        Path(self.n1.root, "etc/pve/storage.cfg").write_text(f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tusername files\n\tdisable\n")
+        keyring = self.new_key("files", mon="allow r", mds="allow rw", osd="allow rw tag cephfs data=*")
+        Path(self.n1.root, "etc/pve/priv/ceph/files.secret").write_text(mds_key(keyring) + "\n")
+        Path(self.n1.root, "etc/pve/storage.cfg").write_text(
+            f"cephfs: files\n\tpath /mnt/pve/files\n\tmonhost {self.ADDRESSES[0]}\n\tusername files\n\tdisable\n")
         self.wait_recorded()
         self.assertEqual(self.trial(self.n2, "files"), "accepted")
         probe = self.n1.request("POST", "/nodes/localhost/fence-step", dict(storage="files", action="fence-probe", params="{}"))
