@@ -58,6 +58,7 @@ static const JsonField need_fields[] = {
         JSON_BOOL(Need, is_in_snapshot, "snapshot", JSON_LENIENT),
         JSON_BOOL(Need, is_everywhere, "shared", JSON_LENIENT),
         JSON_BOOL(Need, has_fixed_chain, "fixed-chain", JSON_LENIENT),
+        JSON_BOOL(Need, is_unresolved, "unresolved", JSON_LENIENT),
         JSON_BOOL(Need, is_optional, "optional", JSON_LENIENT),
         JSON_BOOL(Need, never_pauses, "never-pauses", JSON_LENIENT),
         JSON_BOOL(Need, can_unmap, "unmaps", JSON_LENIENT),

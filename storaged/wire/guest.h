@@ -69,6 +69,7 @@ typedef struct Need {
         bool never_pauses;                  /* if it is full, the write fails: werror=report or ignore */
         bool has_fixed_chain;               /* libvirt takes its layers from the definition, not from the image */
         bool is_everywhere;                 /* the configuration says that the path exists on all nodes */
+        bool is_unresolved;                 /* its storage has not answered, so its id or its layers may be missing */
 } Need;
 
 typedef struct Guest {

@@ -13,7 +13,7 @@ import struct
 import threading
 
 LOOKUP, FORGET, GETATTR, STATFS, INIT, OPENDIR, READDIR, RELEASEDIR = 1, 2, 3, 17, 26, 27, 28, 29
-INTERRUPT, BATCH_FORGET = 36, 42
+READLINK, INTERRUPT, BATCH_FORGET = 5, 36, 42
 MNT_DETACH = 2
 REPLIES = {
     INIT: struct.pack("IIIIHHI", 7, 22, 0, 0, 0, 0, 4096),
@@ -103,3 +103,16 @@ class CaselessFs(HangFs):
             name = self.names[node - 1]
             return 0, struct.pack("QQII", node + 1, 1, len(name), 0) + name + bytes(-len(name) % 8)
         return super().answer(op, node, data)
+
+
+class LinkFs(HangFs):
+    """Any name in it is a link to `target`, so a path through it can stall, and then leads to real files."""
+
+    def __init__(self, path: str, target: str) -> None:
+        self.target = target
+        super().__init__(path)
+
+    def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
+        link = struct.pack("Q52xII20x", 2, stat.S_IFLNK | 0o777, 1)
+        replies = {(LOOKUP, 1): struct.pack("Q32x", 2) + link, (GETATTR, 2): bytes(16) + link, (READLINK, 2): self.target.encode()}
+        return (0, replies[op, node]) if (op, node) in replies else super().answer(op, node, data)

@@ -13,6 +13,7 @@
 #include "core/guest/places.h"
 #include "core/guest/published-domain.h"
 #include "core/job/record.h"
+#include "wire/volname.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
 #define SILENCE_USEC (30 * USEC_PER_SEC)
@@ -83,22 +84,74 @@ static int add_row(json_object *rows, const Guest *g)
         return r;
 }
 
-/* A storage that does not answer hides the layers of images, so those that were known stay. */
-static int keep_layers(json_object *rows, json_object *old_rows)
+/* Adds to the need at `index` what `old` has known of it. 1 if that has the same file, else 0; or -ENOMEM. */
+static int recall(Guest *g, size_t index, const Guest *old)
 {
-        JSON_EACH (row, rows) {
-                json_object *old = json_find_row(old_rows, "uuid", json_get_string(row, "uuid") ?: "");
-                json_object *needs = json_get(row, "needs");
+        int r = 0, is_known = 0;
 
-                JSON_EACH (need, json_get(old, "needs")) {
-                        const char *volid = json_get_string(need, "volume");
+        GUEST_EACH_NEED (then, old) {
+                Need *now = &g->needs.items[index];
+                AUTO(need_deinit) Need layer = { 0 };
+                AUTO_JSON *row = NULL;
 
-                        if (needs && volid && !json_get_bool(need, "configured", false) &&
-                            !json_find_row(needs, "volume", volid) && json_push(needs, json_object_get(need)) < 0)
-                                return -ENOMEM;
+                if (r < 0 || !str_eq(then->slot, now->slot))
+                        continue;
+                if (str_eq(then->path, now->path)) {
+                        is_known = 1;
+                        r = then->volid ? str_set(&now->volid, then->volid) : 0;
+                } else if (then->volid && !then->is_configured && !guest_find_need(g, then->volid)) {
+                        row = need_to_json(old, then);
+                        r = row ? need_from_json(row, &layer) ?: guest_add_need(g, &layer) : -ENOMEM;
                 }
         }
+        return r < 0 ? r : is_known;
+}
+
+/* A change waits for its own storage, and then reads the headers of all images there. */
+static bool is_on_same_storage(const char *volid, const char *other)
+{
+        return volid && !volid_is_loose(volid) && strncmp(volid, other, strcspn(other, ":") + 1) == 0;
+}
+
+/* `doomed`: the volume that is about to lose its data; or NULL. */
+static int recall_guest(Guest *g, const Inventory *published, const char *doomed, struct storaged_error *err)
+{
+        const Guest *old = g->is_persistent && g->uuid ? inventory_find_named(published, g->uuid) : NULL;
+
+        for (size_t i = 0; i < g->needs.n; i++) {
+                int r = old && g->needs.items[i].is_unresolved ? recall(g, i, old) : 0;
+                Need *n = &g->needs.items[i];
+
+                if (r < 0)
+                        return error_oom(err);
+                if (r == 0 && n->is_unresolved && doomed && g->owner == GUEST_LIBVIRT && n->role == NEED_DISK &&
+                    !n->is_attached && !is_on_same_storage(n->volid, doomed))
+                        return error_set(err, -EBUSY,
+                                         "can't tell whether guest %s needs '%s', because the storage of its disk %s "
+                                         "does not answer: try again when it is back",
+                                         g->id, doomed, n->path);
+                n->is_unresolved = false;
+        }
         return 0;
+}
+
+int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory published = { 0 };
+        AUTO_JSON *record = NULL;
+        int r;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        v->lacks_layers |= n->is_unresolved;
+        if (!v->lacks_layers)
+                return 0;
+        (void) job_record_read(j, RECORD_DEFINITIONS, job_get_core(j)->node, &record, &ignored);
+        r = inventory_add_json(&published, json_get(record, "guests"));
+        INVENTORY_EACH (g, v)
+                r = r ?: recall_guest(g, &published, q->with_layers ? q->volid : NULL, err);
+        return r;
 }
 
 static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
@@ -148,10 +201,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         INVENTORY_EACH (g, &v)
                 if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
                         r = error_oom(err);
-        if (r >= 0 && v.lacks_layers) {
-                r = keep_layers(rows, json_get(old, "guests")) < 0 ? error_oom(err) : 0;
+        if (r >= 0 && v.lacks_layers)
                 duty_want(c, &definitions_duty, SILENCE_USEC);
-        }
         JSON_EACH (row, json_get(old, "guests")) {
                 const char *uuid = json_get_string(row, "uuid");
 

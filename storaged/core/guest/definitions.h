@@ -16,6 +16,11 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 /* Appends the guests that the `silent` nodes have published, except those of HA: ha-volumes.h follows them to their
  * next node. */
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
+/*
+ * A storage that does not answer hides where links lead and what lies below images. This completes our own guests from
+ * what we have published. -EBUSY if an image that was never published may be built on the volume of the query.
+ */
+int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
 /* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);
 /* Whether another guest is defined, on any node, with an overlay of its own on this layer of `g`. */

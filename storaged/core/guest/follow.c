@@ -181,6 +181,9 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         VEC_EACH (v, &now)
                 if (r == 0 && v->lease == NEED_LEASE_TAKE && !tie_to_process(j, f, v->volid))
                         r = DUTY_E_AGAIN;
+        GUEST_EACH_NEED (n, &g)
+                if (r == 0 && n->is_drive && n->is_unresolved)
+                        r = DUTY_E_AGAIN;
         /* Not repeated: by then the lease may be that of another guest. */
         VEC_EACH (v, &f->volumes)
                 if (is_unplugged(v, &g, &now) && release(j, f, &g, v, &why) < 0)

@@ -23,7 +23,7 @@ typedef struct Inventory {
         VEC(Guest) guests;
         VEC(Need) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
         VEC(HaVolume) ha_volumes;
-        bool lacks_layers; /* a storage of this node has not answered when the headers of images were read */
+        bool lacks_layers; /* a storage of this node has not answered: see Need.is_unresolved */
 } Inventory;
 
 #define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)

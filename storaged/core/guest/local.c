@@ -518,6 +518,13 @@ static bool is_unresponsive(Core *c, const char *storage)
         return s && core_find_usable(c, storage, NULL) && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE;
 }
 
+/* The guests of a silent node come from its record, with their layers. */
+static void mark_unresolved(const Local *l, const Image *images, size_t n)
+{
+        for (size_t i = 0; !l->is_foreign && i < n; i++)
+                images[i].guest->needs.items[images[i].index].is_unresolved |= images[i].has_header;
+}
+
 /* A storage that does not answer is left out, or it would stop the work on all others. */
 static int add_layers(Job *j, Local *l, struct storaged_error *err)
 {
@@ -545,7 +552,7 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
                 for (n = 1; n < HEADERS_BATCH && first + n < images.n && by_storage(batch, batch + n) == 0;)
                         n++;
                 if (str_eq(silent, batch->storage) || is_unresponsive(job_get_core(j), batch->storage)) {
-                        l->found.lacks_layers = true;
+                        mark_unresolved(l, batch, n);
                         continue;
                 }
                 r = read_headers(j, l, batch, n, err);
@@ -554,7 +561,7 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
                                     err->text);
                         silent = batch->storage;
                         storage_note_stall(job_get_core(j), silent);
-                        l->found.lacks_layers = true;
+                        mark_unresolved(l, batch, n);
                         r = 0;
                 }
         }
@@ -738,6 +745,8 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
                 l = (Local) { .query = q };
                 r = collect(j, &l, err);
         }
+        if (r >= 0)
+                r = job_recall_unresolved(j, q, &l.found, err);
         if (r >= 0 && q->volid)
                 r = add_twin_ids(job_get_core(j), q->volid, &l.found);
         ret->lacks_layers |= l.found.lacks_layers;

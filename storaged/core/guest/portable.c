@@ -36,6 +36,10 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
                 return error_set(err, -ESRCH, "guest %s is no longer defined", name);
         if (guest_from_json(answer, &ret->guest) < 0)
                 return error_oom(err);
+        GUEST_EACH_NEED (n, &ret->guest)
+                if (n->is_unresolved && n->is_drive)
+                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                                         n->path);
         return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
 }
 

@@ -128,7 +128,8 @@ static bool lacks_layers(const Guest *g, const Need *drive)
         GUEST_EACH_NEED (n, g)
                 if (n->role == NEED_BACKING && guest_find_slot(g, n) == drive)
                         return false;
-        return need_is_drive(drive) && need_may_be_overlay(drive) && str_eq(drive->format, "qcow2");
+        return need_is_drive(drive) && !drive->is_unresolved && need_may_be_overlay(drive) &&
+               str_eq(drive->format, "qcow2");
 }
 
 static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
@@ -137,6 +138,7 @@ static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
         int r = json_push(json_ensure(args, "disks", json_object_new_array), need_to_json(g, &g->needs.items[drive]));
 
         r = r < 0 ? error_oom(err) : job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        g->needs.items[drive].is_unresolved |= r == -ETIMEDOUT;
         JSON_EACH (row, json_get_row(chains, 0)) {
                 AUTO(need_deinit) Need n = { 0 };
 

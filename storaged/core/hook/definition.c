@@ -3,6 +3,7 @@
 
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
+#include "core/guest/volumes.h"
 #include "core/volume/volume.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
@@ -131,7 +132,7 @@ static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition
         return job_guest_drop_watchers(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
 }
 
-int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
+static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
 {
         AUTO_JSON *outdated = json_object_new_object();
         int r = outdated ? read_xml(j, e, NULL, ret, err) : error_oom(err);
@@ -146,6 +147,39 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
                         return error_oom(err);
         }
         return json_object_object_length(outdated) > 0 ? read_xml(j, e, outdated, ret, err) : 0;
+}
+
+static const Need *find_unresolved(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->is_unresolved && n->is_drive && need_is_unshared(n))
+                        return n;
+        return NULL;
+}
+
+/* A disk that is not recognized would get no lease. QEMU would have to wait for its storage anyway. */
+int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + job_get_core(j)->stall_wait_s * USEC_PER_SEC;
+
+        for (;;) {
+                int r = read_once(j, e, ret, err);
+                const Need *late;
+
+                if (r >= 0)
+                        r = job_guest_add_bases(j, &ret->guest, err);
+                late = find_unresolved(&ret->guest);
+                if (!late || (r < 0 && r != -ETIMEDOUT))
+                        return r;
+                if (e->operation > HOOK_PREPARE) /* what is known gets or loses its lease; the rest follows later */
+                        return 0;
+                if (now_usec() > end_usec)
+                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                                         late->path);
+                r = job_sleep(j, USEC_PER_SEC, err);
+                if (r < 0)
+                        return r;
+        }
 }
 
 /* --- checks */

@@ -418,7 +418,7 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes all = { 0 };
         Guest *g = &h->definition.guest;
-        int r = job_guest_add_bases(j, g, err) ?: job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
+        int r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
 
         GUEST_EACH_NEED (n, g)
                 if (r >= 0 && n->is_drive && n->is_shareable && n->volid && !guest_volumes_find(&all, n->volid))

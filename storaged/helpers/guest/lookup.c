@@ -79,7 +79,7 @@ static void *attempt_run(void *data)
         return NULL;
 }
 
-static bool is_silent(const char *path)
+bool lookup_is_silent(const char *path)
 {
         VEC_EACH (a, &hanging)
                 if (str_eq((*a)->path, path))
@@ -130,7 +130,7 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
 
         if (!a || strlen(path) >= sizeof(a->path))
                 return a ? -ENAMETOOLONG : -ENOMEM;
-        if (is_silent(path))
+        if (lookup_is_silent(path))
                 return -ETIMEDOUT;
         a->look = look;
         a->begun_usec = now_usec();

@@ -70,6 +70,14 @@ static char *name_link(const char *path)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
+/* If it hangs, the paths below it count as silent. Without the dot, those of the storages beside it would, too. */
+static int lookup_dir(const char *dir, Lookup *ret)
+{
+        AUTO(freep) char *inside = NULL;
+
+        return str_printf(&inside, "%s/.", dir) ?: lookup_path(inside, ret);
+}
+
 /* It is looked up once, and noted in the place. */
 static const char *get_real_dir(json_object *place)
 {
@@ -79,7 +87,7 @@ static const char *get_real_dir(json_object *place)
         if (dir[0] != '/' || json_get_bool(place, "remote", false))
                 return NULL;
         if (!json_get(place, "real"))
-                (void) json_add_string(place, "real", lookup_path(dir, &found) < 0 ? dir : found.real);
+                (void) json_add_string(place, "real", lookup_dir(dir, &found) < 0 ? dir : found.real);
         return json_get_string(place, "real");
 }
 
@@ -279,7 +287,7 @@ static char *respell(json_object *place, const char *path)
         if (dir[0] != '/' || path_is_device(dir) || strncasecmp(path, dir, n) != 0 || path[n] != '/' ||
             is_generated_name(skip_dir(path, dir) ?: "") || !may_ignore_case(place, dir))
                 return NULL;
-        if (lookup_spelling(dir, &top) < 0 || lookup_spelling(path, &file) < 0 || !str_skip(file.real, top.real))
+        if (lookup_spelling(path, &file) < 0 || lookup_spelling(dir, &top) < 0 || !str_skip(file.real, top.real))
                 return NULL;
         memcpy(file.real, dir, n);
         return TAKE(file.real);
@@ -336,7 +344,7 @@ static bool is_foreign(const char *dir, const char *path)
         AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
 
         return lookup_path(path, &file) >= 0 &&
-               (!S_ISREG(file.st.st_mode) || (lookup_path(dir, &top) >= 0 && top.st.st_dev != file.st.st_dev));
+               (!S_ISREG(file.st.st_mode) || (lookup_dir(dir, &top) >= 0 && top.st.st_dev != file.st.st_dev));
 }
 
 /* For a path without links that is no volume. Returns the number of places. */
@@ -546,6 +554,14 @@ int place_find_indirect(json_object *places, const char *subject, const char *na
         return add_if_subject(places, subject, path, row);
 }
 
+/* Only a volume is known by its name alone. Any other path may be a link. */
+static bool is_unresolved(const char *path, json_object *volids)
+{
+        const char *volid = json_object_get_string(json_get_row(volids, 0));
+
+        return path_is_local(path) && (!volid || volid_is_loose(volid)) && lookup_is_silent(path);
+}
+
 int place_describe(json_object *places, const char *name, json_object *disk)
 {
         AUTO_JSON *volids = json_object_new_array(), *file = NULL;
@@ -555,6 +571,8 @@ int place_describe(json_object *places, const char *name, json_object *disk)
                 r = place_find(places, name, volids);
         if (r >= 0)
                 r = json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL });
+        if (r >= 0 && is_unresolved(json_get_string(file, "path"), volids))
+                r = json_add_bool01(disk, "unresolved", true);
         if (r >= 0 && json_get(file, "has_offset"))
                 r = json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first");
         if (r >= 0)

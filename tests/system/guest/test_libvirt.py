@@ -13,6 +13,7 @@ import unittest
 import zlib
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
+from hangfs import LinkFs
 from harness import IS_ASAN, main, run, wait_until
 from libvirtd import Libvirtd, has_libvirt
 
@@ -41,6 +42,8 @@ class Libvirt(ClusterTest):
     def setUp(self):
         super().setUp()
         self.libvirtds = {}
+        self.detour = LinkFs(self.tmp + "/detour", self.tmp)  # before the nodes, which have their own mounts
+        self.addCleanup(self.detour.close)
         self.n1, self.n2 = self.start_all()
         pool = os.path.join(self.tmp, "pool")
         os.makedirs(pool)
@@ -278,6 +281,21 @@ class Libvirt(ClusterTest):
         records = [pathlib.Path(self.shared, "priv/storaged", kind, "n1.json") for kind in ("running", "definitions")]
         wait_until(lambda: all(r.exists() and "debian.img" in r.read_text() for r in records), "its use is published")
         self.assertIn("runs on an overlay", self.virsh(self.n2, "create", self.variant(self.n2, "other", base), check=False).err)
+
+    def test_a_stall_hides_neither_a_disk_nor_its_base(self):
+        n1, n2 = self.nodes
+        path = n1.d.path(self.volid)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", path, self.tmp + "/clone.qcow2")
+        self.virsh(n2, "define", self.variant(n2, "clone", self.detour.path + "/to/clone.qcow2", ("'raw'", "'qcow2'")))
+        record = pathlib.Path(self.shared, "priv/storaged/definitions/n2.json")
+        wait_until(lambda: record.exists() and self.volid in record.read_text(), "the base is published")
+        self.detour.hang()
+        self.addCleanup(self.detour.resume)
+        self.assertIn("clone", n2.d.pvesm("free", self.volid, check=False, timeout=120).err)
+        self.virsh(n1, "create", self.domain, "--paused")
+        threading.Timer(8, self.detour.resume).start()  # longer than a lookup waits
+        rival = self.variant(n2, "other", path.replace(self.tmp, self.detour.path + "/to"))
+        self.assertIn("is active on node 'n1'", self.virsh(n2, "create", rival, check=False).err)
 
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
