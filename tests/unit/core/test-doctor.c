@@ -47,6 +47,14 @@ const Member *__wrap_membership_find(const Membership *m, const char *name)
         return str_eq(name, "n1") ? &members[0] : str_eq(name, "n2") ? &members[1] : NULL;
 }
 
+/* The played members have no addresses, so no port is tried. */
+unsigned __wrap_links_get_port(const Links *l);
+unsigned __wrap_links_get_port(const Links *l)
+{
+        (void) l;
+        return 0;
+}
+
 int __wrap_links_get_certificate_end(const Links *l, int64_t *ret);
 int __wrap_links_get_certificate_end(const Links *l, int64_t *ret)
 {

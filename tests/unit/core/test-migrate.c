@@ -76,6 +76,12 @@ int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct
         return 0;
 }
 
+int __wrap_job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+int __wrap_job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+{
+        return __wrap_job_read_lease(j, volid, ret, err);
+}
+
 /* --- a migration */
 
 static void prepare(Core *c)
