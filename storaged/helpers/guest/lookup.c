@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each lookup runs in a thread. One that does not end in time is left behind. */
+/*
+ * Each lookup runs in a thread. One that does not end in time is left behind, and locks a byte of MARKS while it hangs.
+ * If it can't be killed, that lock outlives the rest of its process. So later helpers leave that path alone, instead of
+ * hanging one after the other until no more may be started.
+ */
 #include "helpers/guest/lookup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/digest.h"
 #include "base/fs.h"
 #include "base/mounts.h"
 #include "base/str.h"
@@ -19,6 +26,8 @@
 #define SUSPECT_TIMEOUT_USEC (100 * USEC_PER_MSEC)
 #define MEMORY_USEC (10 * USEC_PER_SEC)
 #define MOUNT_TABLE_MAX (16u << 20)
+#define MARKS "/run/storaged/hanging-paths"
+#define MARK_DIGITS 15 /* of a hash; an offset has 63 bits */
 
 typedef struct Attempt {
         char path[PATH_MAX];
@@ -26,9 +35,11 @@ typedef struct Attempt {
         Lookup found;
         int result;
         uint64_t begun_usec;
+        atomic_int mark;           /* the descriptor with its lock; -EALREADY once the thread has returned */
         atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
 } Attempt;
 
+static char marks[PATH_MAX];
 static StrList silent;         /* the directories that did not answer */
 static VEC(Attempt *) hanging; /* also from earlier requests */
 
@@ -72,9 +83,11 @@ static int read_spelling(const char *path, Lookup *ret)
 
 static void *attempt_run(void *data)
 {
+        AUTO(closep) int mark = -EBADF;
         Attempt *a = data;
 
         a->result = a->look(a->path, &a->found);
+        mark = atomic_exchange(&a->mark, -EALREADY);
         attempt_release(a);
         return NULL;
 }
@@ -115,8 +128,46 @@ static uint64_t get_timeout_usec(const char *path)
         return TIMEOUT_USEC;
 }
 
+/* After any change of the mounts, the path may lead somewhere else, so it gets another byte. */
+static int choose_byte(const char *path, short type, struct flock *ret)
+{
+        AUTO(freep) char *table = NULL, *key = NULL;
+        char hex[DIGEST_SHA1_HEX];
+
+        if (fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0 ||
+            str_printf(&key, "%s%s", table, path) < 0)
+                return -EIO;
+        digest_sha1_hex(key, strlen(key), hex);
+        hex[MARK_DIGITS] = '\0';
+        *ret = (struct flock) { .l_type = type, .l_start = strtoll(hex, NULL, 16), .l_len = 1 };
+        return 0;
+}
+
+static bool is_marked(const char *path)
+{
+        AUTO(closep) int fd = open(marks, O_RDONLY | O_CLOEXEC);
+        struct flock any = { .l_type = F_WRLCK }, own;
+
+        return fd >= 0 && fcntl(fd, F_OFD_GETLK, &any) == 0 && any.l_type != F_UNLCK &&
+               choose_byte(path, F_WRLCK, &own) == 0 && fcntl(fd, F_OFD_GETLK, &own) == 0 && own.l_type != F_UNLCK;
+}
+
+static int note_silence(const char *path)
+{
+        const char *name = strrchr(path, '/');
+
+        (void) strlist_add(&silent, path, name > path ? (size_t) (name - path) : strlen(path));
+        return -ETIMEDOUT;
+}
+
 static void leave_behind(Attempt *a)
 {
+        int fd = open(marks, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        struct flock byte;
+
+        if (fd >= 0 && (choose_byte(a->path, F_RDLCK, &byte) < 0 || fcntl(fd, F_OFD_SETLK, &byte) < 0 ||
+                        atomic_exchange(&a->mark, fd) == -EALREADY))
+                (void) close(fd);
         if (VEC_PUSH(&hanging, a) < 0)
                 attempt_release(a);
 }
@@ -132,6 +183,9 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
                 return a ? -ENAMETOOLONG : -ENOMEM;
         if (lookup_is_silent(path))
                 return -ETIMEDOUT;
+        if (is_marked(path))
+                return note_silence(path);
+        a->mark = -EBADF;
         a->look = look;
         a->begun_usec = now_usec();
         memcpy(a->path, path, strlen(path));
@@ -143,9 +197,7 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
         } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
                 (void) pthread_detach(thread);
                 leave_behind(TAKE(a));
-                (void) strlist_add(&silent, path,
-                                   strrchr(path, '/') > path ? (size_t) (strrchr(path, '/') - path) : strlen(path));
-                return -ETIMEDOUT;
+                return note_silence(path);
         }
         if (a->result >= 0)
                 *ret = a->found;
@@ -167,8 +219,9 @@ void lookup_deinit(Lookup *l)
         free(l->real);
 }
 
-void lookup_forget(void)
+void lookup_forget(const char *root)
 {
+        (void) snprintf(marks, sizeof(marks), "%s" MARKS, root);
         strlist_deinit(&silent);
         for (size_t i = hanging.n; i-- > 0;) {
                 Attempt *a = hanging.items[i];

@@ -17,4 +17,4 @@ int lookup_spelling(const char *path, Lookup *ret);
 bool lookup_is_silent(const char *path);
 void lookup_deinit(Lookup *l);
 /* A new request begins: the paths that did not answer are tried again, unless a recent lookup still hangs. */
-void lookup_forget(void);
+void lookup_forget(const char *root);

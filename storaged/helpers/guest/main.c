@@ -130,7 +130,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         const char *root = json_get_string(call, "root") ?: "";
 
-        lookup_forget();
+        lookup_forget(root);
         if (str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op) || is_for_block_job(op))
                 return run_command(op, guest, args, ret, err);
         if (str_eq(op, "scan"))

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two real libvirtd with QEMU (TCG), the hook where an administrator puts it: it is libvirt that calls it, as guests are started,
 refused, live-migrated, fail to migrate, and end."""
+import glob
 import os
 import pathlib
 import shutil
@@ -14,7 +15,7 @@ import zlib
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from hangfs import LinkFs
-from harness import IS_ASAN, main, run, wait_until
+from harness import IS_ASAN, children_of, main, run, wait_until
 from libvirtd import Libvirtd, has_libvirt
 
 DOMAIN = """<domain type='qemu'>
@@ -296,6 +297,22 @@ class Libvirt(ClusterTest):
         threading.Timer(8, self.detour.resume).start()  # longer than a lookup waits
         rival = self.variant(n2, "other", path.replace(self.tmp, self.detour.path + "/to"))
         self.assertIn("is active on node 'n1'", self.virsh(n2, "create", rival, check=False).err)
+
+    def test_a_stall_holds_no_further_helper_for_each_start(self):
+        def helpers():
+            return {pid for pid, name in children_of(n1.d.pid) if "storaged-libvirt" in name}
+        n1, seen, counts = self.n1, set(), []
+        n1.d.post("/storage", type="dir", storage="dead", path=self.detour.path + "/to/dead", nodes="n1")
+        pathlib.Path(self.tmp, "local.raw").write_bytes(bytes(1 << 20))
+        self.detour.hang()
+        self.addCleanup(self.detour.resume)
+        for _ in range(3):
+            self.virsh(n1, "create", self.variant(n1, "local", self.tmp + "/local.raw"), "--paused")
+            self.virsh(n1, "destroy", "local")
+            seen |= helpers()
+            wait_until(lambda: not seen & helpers(), "the idle helpers are ended", 60)
+            counts.append(sum(len(glob.glob(f"/proc/{pid}/task/*")) > 1 for pid in seen))
+        self.assertLess(counts[-1], counts[0] + 2, counts)
 
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes

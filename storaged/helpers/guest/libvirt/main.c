@@ -172,7 +172,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
 {
         if (str_eq(op, "listen"))
                 return fill_listen_to_libvirt(connect_below, json_get_string(call, "root") ?: "", ret, err);
-        lookup_forget();
+        lookup_forget(json_get_string(call, "root") ?: "");
         if (str_eq(op, "read-event"))
                 return event_read(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
         if (str_eq(op, "read-firmware"))
