@@ -188,13 +188,14 @@ int layout_path(const FileStore *fs, const struct storaged_volname *vol, char re
         const char *dir = layout_dir(fs, vol->content);
         int n;
 
-        if (vol->name[0] == '.' || !vol->name[0])
-                return error_set_param(err, -EINVAL, "volume", "volume \"%s\": names of volumes can't begin with a dot",
-                                       vol->volname);
-        if (layout_is_image(vol) && vol->vmid == 0 && strlen(vol->name) < TREE_PATH_MAX) { /* a loose file */
+        if (layout_is_image(vol) && vol->vmid == 0 && vol->name[0] &&
+            strlen(vol->name) < TREE_PATH_MAX) { /* a loose file */
                 memcpy(ret, vol->name, strlen(vol->name) + 1);
                 return 0;
         }
+        if (vol->name[0] == '.' || !vol->name[0])
+                return error_set_param(err, -EINVAL, "volume", "volume \"%s\": names of volumes can't begin with a dot",
+                                       vol->volname);
         if (!dir || strchr(vol->name, '/') || strncmp(vol->format, "ova+", 4) == 0)
                 return error_set_param(err, -EINVAL, "volume",
                                        "volume \"%s\" is part of an archive: use the archive itself", vol->volname);

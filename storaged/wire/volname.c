@@ -144,13 +144,14 @@ bool volid_is_loose(const char *volid)
         return volid && str_skip(strchrnul(volid, ':'), ":" VOLNAME_LOOSE);
 }
 
-/* Each file has one name, and none leads out of the storage. */
+/* Each file has one name, and none leads out of the storage. Hidden files are the storage's temporary ones. */
 static bool parse_loose(const char *volname, struct storaged_volname *ret)
 {
         const char *path = str_skip(volname, VOLNAME_LOOSE);
 
         if (!path || strlen(volname) >= STORAGED_VOLNAME_MAX || str_has_control(path) || has_long_component(path) ||
-            strstr(volname, "/.") || strstr(volname, "//") || str_ends_with(volname, "/"))
+            strstr(volname, "/./") || strstr(volname, "/../") || strrchr(volname, '/')[1] == '.' ||
+            strstr(volname, "//") || str_ends_with(volname, "/"))
                 return false;
         *ret = (struct storaged_volname) { sizeof(*ret), STORAGED_CONTENT_IMAGES, .format = "raw" };
         set_name(ret->volname, volname, strlen(volname));

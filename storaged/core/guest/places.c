@@ -14,7 +14,7 @@
 static const JsonField place_fields[] = {
         JSON_STRING(Place, storage, "storage"), JSON_STRING(Place, dir, "dir"),
         JSON_STRING(Place, prefix, "prefix"),   JSON_STRINGS(Place, hints, "hints"),
-        JSON_BOOL(Place, is_flat, "flat"),      JSON_BOOL(Place, needs_vmid, "by-vmid"),
+        JSON_BOOL(Place, is_flat, "flat"),      JSON_BOOL(Place, is_strict, "strict"),
         JSON_BOOL(Place, is_remote, "remote"),  { 0 },
 };
 
@@ -101,7 +101,7 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         p->storage = strdup(s->id);
         p->dir = join_path(top, below);
         p->is_flat = !content;
-        p->needs_vmid = content == &content_dirs[0] && has_loose_files(s) && path_is_local(top);
+        p->is_strict = content && has_loose_files(s) && path_is_local(top);
         p->is_remote =
                 (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
         if (!p->storage || !p->dir || (content && content->prefix && !(p->prefix = strdup(content->prefix))))

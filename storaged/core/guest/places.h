@@ -7,11 +7,11 @@
 /* A directory, or the beginning of QEMU's file names, in which volumes are entries. */
 typedef struct Place {
         char *storage, *dir;
-        char *prefix;    /* of the volumes' names: "iso/"; NULL: they are images */
-        StrList hints;   /* the servers that tell it from another place with the same `dir` */
-        bool is_flat;    /* it has no subdirectories for guests */
-        bool needs_vmid; /* what is not in the directory of a guest is a loose file */
-        bool is_remote;  /* it is not touched, because it may hang */
+        char *prefix;   /* of the volumes' names: "iso/"; NULL: they are images */
+        StrList hints;  /* the servers that tell it from another place with the same `dir` */
+        bool is_flat;   /* it has no subdirectories for guests */
+        bool is_strict; /* a file without a valid name is left to the place for loose files */
+        bool is_remote; /* it is not touched, because it may hang */
 } Place;
 
 typedef struct Places {

@@ -5,6 +5,7 @@
 
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/config/traits.h"
 #include "core/guest/definitions.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
@@ -31,7 +32,7 @@ static void start_deinit(Start *s)
 
 typedef struct Stray {
         const Need *disk;
-        const char *here;
+        const Core *core;
         StrList volids, nodes; /* of the leases that may be its */
 } Stray;
 
@@ -46,26 +47,49 @@ static bool is_shared_here(const Core *c, const char *volid)
         AUTO(freep) char *id = volid ? strndup(volid, strcspn(volid, ":")) : NULL;
         const StorageConfig *s = id ? config_find(c->config, id) : NULL;
 
-        return s && s->type && s->is_shared && (s->nodes.n == 0 || strlist_has(&s->nodes, c->node));
+        return s && s->type && s->is_shared && !s->is_disabled && (s->nodes.n == 0 || strlist_has(&s->nodes, c->node));
+}
+
+/* Such a name may well exist on a local disk, too. So its end alone counts only if the storage is unknown. */
+static bool is_loose_file(const Core *c, const char *volid, const char *path)
+{
+        AUTO(freep) char *id = strndup(volid, strcspn(volid, ":")), *location = NULL, *top = NULL;
+        const StorageConfig *s = id ? config_find(c->config, id) : NULL;
+
+        if (!str_ends_with(path, strchr(volid, '/')))
+                return false;
+        return !s || storage_expand(s, storage_get_traits(s)->location, &location) < 0 ||
+               paths_of_storage(&c->paths, location, &top) < 0 || str_skip(path, top);
+}
+
+static bool may_be(const Stray *s, const char *volid)
+{
+        const char *colon = strchr(volid, ':'), *path = s->disk->path;
+
+        if (volid_is_same(s->disk->volid, volid))
+                return true;
+        if (volid_is_loose(volid))
+                return is_loose_file(s->core, volid, path);
+        return !s->disk->volid && colon && (strstr(path, "/images/") || path_is_device(path)) &&
+               str_ends_with(path, volname_canonical(colon + 1));
 }
 
 static int add_if_same_name(void *stray, const char *node, const char *volid)
 {
         Stray *s = stray;
-        const char *colon = strchr(volid, ':');
-        bool is_same = s->disk->volid ? volid_is_same(s->disk->volid, volid)
-                                      : colon && str_ends_with(s->disk->path, volname_canonical(colon + 1));
 
-        return is_same && !str_eq(node, s->here) ? strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node) : 0;
+        return may_be(s, volid) && !str_eq(node, s->core->node)
+                       ? strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node)
+                       : 0;
 }
 
 static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
-        AUTO(stray_deinit) Stray s = { disk, c->node };
+        AUTO(stray_deinit) Stray s = { disk, c };
 
-        if (is_shared_here(c, disk->volid) || !(strstr(disk->path, "/images/") || path_is_device(disk->path)))
+        if (is_shared_here(c, disk->volid) || !path_is_local(disk->path))
                 return 0;
         (void) job_each_held_volume(j, add_if_same_name, &s, &ignored);
         for (size_t i = 0; i < s.nodes.n; i++)

@@ -5,6 +5,7 @@
  */
 #include "helpers/guest/place.h"
 
+#include <ctype.h>
 #include <glob.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -12,7 +13,6 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/mounts.h"
-#include "base/parse.h"
 #include "helpers/guest/lookup.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
@@ -228,11 +228,18 @@ static bool is_for_loose_files(json_object *place)
         return str_eq(json_get_string(place, "prefix"), VOLNAME_LOOSE);
 }
 
-static bool begins_with_vmid(const char *rest)
+/* Whether it can have a lease under that name, or is a part of a volume. */
+static bool fits_layout(json_object *place, const char *rest)
 {
-        uint32_t vmid;
+        const bool is_of_guest = !json_get(place, "prefix") && isdigit((unsigned char) rest[0]);
+        AUTO(freep) char *volname = NULL;
+        struct storaged_volname parsed;
 
-        return parse_vmid(rest, strcspn(rest, "/"), &vmid) >= 0;
+        if ((is_of_guest && (strstr(rest, "/snap-") || strstr(rest, ".subvol/"))) ||
+            str_printf(&volname, "%s%s", json_get_string(place, "prefix") ?: "", rest) < 0)
+                return true;
+        return (json_get(place, "prefix") || is_of_guest) &&
+               volname_parse_leased(STORAGED_NAMING_FILE, volname, &parsed, NULL) >= 0;
 }
 
 /* The rest of the path, if it is in that place. */
@@ -243,9 +250,10 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = skip_dir(path, real ?: dir);
-        if (!rest || strstr(rest - 1, "/.") || strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
+        if (!rest || (strstr(rest - 1, "/.") && !is_for_loose_files(place)) || strstr(rest - 1, "//") ||
+            (is_flat && strchr(rest, '/')))
                 return NULL;
-        if (json_get_bool(place, "by-vmid", false) && !begins_with_vmid(rest))
+        if (json_get_bool(place, "strict", false) && !fits_layout(place, rest))
                 return NULL;
         return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }

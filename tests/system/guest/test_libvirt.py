@@ -122,11 +122,16 @@ class Libvirt(ClusterTest):
 
     def test_a_mistake_in_storage_cfg_admits_no_second_writer(self):
         self.virsh(self.n1, "create", self.domain)
+        loose = pathlib.Path(self.tmp, "pool/web01.img")
+        loose.write_bytes(bytes(1 << 20))
+        by_hand = self.variant(self.n1, "by-hand", loose)
+        self.virsh(self.n1, "create", by_hand, "--paused")
         config = pathlib.Path(self.shared, "storage.cfg")
         good = config.read_text()
-        for bad in good.replace("shared 1", "shared 1\n\tnodes n1"), good.replace("dir: pool", "dri: pool"), good.replace("shared 1", "shard 1"), "":
-            config.write_text(bad)
-            self.assertIn("active on node 'n1'", self.virsh(self.n2, "create", self.domain, check=False).err, bad)
+        for old, new in ("shared 1", "shared 1\n\tnodes n1"), ("shared 1", "shared 1\n\tdisable"), ("dir: p", "dri: p"), ("shared", "shard"), (good, ""):
+            config.write_text(good.replace(old, new))
+            for domain in self.domain, by_hand:
+                self.assertIn("active on node 'n1'", self.virsh(self.n2, "create", domain, check=False).err, new)
 
     def test_a_reader_or_a_refused_guest_leaves_the_lease_of_a_saved_guest(self):
         n1 = self.n1
@@ -250,8 +255,8 @@ class Libvirt(ClusterTest):
         n1, n2 = self.nodes
         top = pathlib.Path(self.tmp, "pool")
         pathlib.Path(self.tmp, "link").symlink_to(top)
-        for name in "web01.img", "images/web01", "old guests/wéb 100%:" + "x" * 200:
-            (top / name).parent.mkdir(exist_ok=True)
+        for name in "web01.img", "images/101/Windows 10.raw", "dump/web01", ".old guests/wéb 100%:" + "x" * 200:
+            (top / name).parent.mkdir(parents=True, exist_ok=True)
             (top / name).write_bytes(bytes(1 << 20))
             self.volid = "pool:file/" + name
             self.virsh(n1, "create", self.variant(n1, "web", top / name), "--paused")
