@@ -15,6 +15,7 @@
 #include "core/ha/store/fenceable.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
+#include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
@@ -53,16 +54,20 @@ static int call_plugin(Job *j, VolumeJob *v, const char *mode, json_object **ret
 {
         const StorageConfig *s = core_find_usable(v->core, v->storage, err);
         const VolumeOp *as = &volume_ops[mode ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE];
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool is_native;
+        int r;
 
         if (!s)
                 return err->code;
         is_native = type_has_op(s->type, mode ? SCHEMA_OP_ACTIVATE_VOLUME : SCHEMA_OP_DEACTIVATE_VOLUME);
         if (v->is_lease_only || (!is_native && (!mode || !type_has_op(s->type, SCHEMA_OP_STAT))))
                 return 0;
-        return activation_call(
-                j, v, as, is_native ? as->name : "stat",
-                TEXTS("volume", v->volname, "snapshot", json_get_string(v->args, "snapshot"), "mode", mode), ret, err);
+        r = activation_call(j, v, as, is_native ? as->name : "stat",
+                            TEXTS("volume", v->volname, "snapshot", json_get_string(v->args, "snapshot"), "mode", mode),
+                            ret, err);
+        /* The storage follows no symbolic link. QEMU does, so such a disk needs only its lease. */
+        return r == -ELOOP && v->is_disk && job_managed_get(j, v->storage, &ignored) == 0 ? 0 : r;
 }
 
 /* Only after a refusal is it certain that nothing was activated; after a timeout or a crash it may have been. */

@@ -319,6 +319,14 @@ class Libvirt(ClusterTest):
             counts.append(sum(len(glob.glob(f"/proc/{pid}/task/*")) > 1 for pid in seen))
         self.assertLess(counts[-1], counts[0] + 2, counts)
 
+    def test_an_existing_pool_may_have_a_link_for_a_disk(self):
+        disk = pathlib.Path(self.n1.d.path(self.volid))
+        disk.symlink_to(disk.rename(self.tmp + "/elsewhere.raw"))
+        self.virsh(self.n1, "create", self.domain, "--paused")
+        self.assertIn("is active on node 'n1'", self.virsh(self.n2, "create", self.domain, check=False).err)
+        self.virsh(self.n1, "destroy", "web")
+        self.virsh(self.n2, "create", self.domain, "--paused")
+
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)
