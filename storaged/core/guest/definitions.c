@@ -181,6 +181,29 @@ static int watch(Core *c, struct storaged_error *err)
         return 0;
 }
 
+static bool has_volume(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->volid && !n->is_cdrom)
+                        return true;
+        return false;
+}
+
+/* Their start is none of our business, so the hook allows it while storaged is down. */
+static void note_unleased_guests(const Core *c, const Inventory *v)
+{
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->is_persistent && g->uuid && n->is_drive && n->path && !has_volume(g))
+                                (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
+        (void) record_load(&c->paths, RECORD_UNLEASED_GUESTS, NULL, &old, NULL);
+        if (record && (old ? !json_object_equal(record, old) : json_object_object_length(record) > 0) &&
+            record_store(&c->paths, RECORD_UNLEASED_GUESTS, NULL, record, FENCE_NONE, NULL) < 0)
+                (void) record_remove(&c->paths, RECORD_UNLEASED_GUESTS, NULL, NULL, NULL);
+}
+
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
         /* No other node can read what lies below a local image. */
@@ -201,6 +224,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         INVENTORY_EACH (g, &v)
                 if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
                         r = error_oom(err);
+        if (r >= 0 && !v.lacks_layers && !c->is_config_unknown)
+                note_unleased_guests(c, &v);
         if (r >= 0 && v.lacks_layers)
                 duty_want(c, &definitions_duty, SILENCE_USEC);
         JSON_EACH (row, json_get(old, "guests")) {

@@ -26,6 +26,7 @@ enum record_kind {
         RECORD_LOAN,
         RECORD_SAVED_GUEST,
         RECORD_HOOK_EVENT,
+        RECORD_UNLEASED_GUESTS,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_DEFINITIONS,

@@ -327,6 +327,16 @@ class Libvirt(ClusterTest):
         self.virsh(self.n1, "destroy", "web")
         self.virsh(self.n2, "create", self.domain, "--paused")
 
+    def test_a_guest_outside_any_existing_pool_starts_without_storaged(self):
+        n1, shared = self.n1, self.n1.d.path(self.volid)
+        pathlib.Path(self.tmp, "local.raw").write_bytes(bytes(1 << 20))
+        self.virsh(n1, "define", self.variant(n1, "firewall", self.tmp + "/local.raw"))
+        wait_until(pathlib.Path(n1.root, "var/lib/storaged/unleased-guests.json").exists, "it is noted")
+        n1.d.stop()
+        self.virsh(n1, "start", "firewall", "--paused")
+        self.virsh(n1, "destroy", "firewall")
+        self.assertIn("can't be asked", self.virsh(n1, "create", self.variant(n1, "firewall", shared), check=False).err)
+
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)
