@@ -665,6 +665,9 @@ sub chain_info {
 
 sub volume_snapshot {
     my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
+
+    # Its guest runs, so the usual way would only leave a failed task.
+    return chain_step($storeid, $volname, add => $snapname) if arguments_of('blockdev_external_snapshot');
     my $reply = try_change(POST => 'snapshot', $storeid, $volname, snapname => $snapname);
 
     return chain_step($storeid, $volname, add => $snapname)

@@ -162,6 +162,16 @@ class Plugin(DaemonTest):
             self.assertIn("storaged can't be asked", outcome.error)
             self.assertLessEqual(set(outcome.builtin), {"check_connection", "activate_storage"})
 
+    def test_the_snapshot_of_a_running_guest_tries_no_task(self):
+        self.d.add_dir("chain", shared=1, **{"snapshot-as-volume-chain": 1})
+        pveplugin.manage(self.root + "/etc/pve", "chain")
+        volid = self.d.alloc("chain", format="qcow2")
+        self.must("activate_volumes", [volid])
+        with open(self.d.path(volid), "r+b"):  # as QEMU has it
+            self.must("blockdev_external_snapshot", volid, "s1")
+        self.assertIn("s1", self.must("volume_snapshot_info", volid))
+        self.assertNotIn("snapshot", self.d.pvesm("task", "list").out)
+
     def merged_chain(self, *names):
         """The calls with which Proxmox VE ends the deletion of a running guest's only snapshot."""
         self.d.add_dir("chain", shared=1, **{"snapshot-as-volume-chain": 1})
