@@ -78,16 +78,35 @@ static void note_room(MoveDisk *d)
         d->tight_room = d->is_full_size ? 0 : d->room;
 }
 
+/* libvirt gives the target the disk's own settings, with which the zeroes of a raw volume would take space. */
+static void keep_thin(Job *j, const Move *m, MoveDisk *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
+
+        if (job_guest_agent(j, &d->source.use.guest, NULL, "stack-thin-copy", TEXTS("disk", d->source.use.disk.slot),
+                            NULL, &why) < 0)
+                job_log(j, "warning: the zeroes in '%s' will take space until `pvesm reclaim`: %s", d->to, why.text);
+        if (job_block_job_set_speed(j, COPY(d), m->disks[0]->notes.speed, &s, &why) < 0 || s.is_refused)
+                d->n_refusals++; /* the next poll tries again */
+}
+
 static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
         json_object *args =
                 TEXTS("disk", d->source.use.disk.slot, "to", d->to, "path", d->to_path, "format", d->plan.format);
+        bool would_inflate = d->plan.thin_step > 0 && !d->source.use.disk.has_zero_detection;
+        int r;
 
         note_room(d);
         args = json_with(args, "size", json_object_new_uint64(d->to_size));
-        args = json_with(args, "speed", json_object_new_uint64(m->disks[0]->notes.speed));
+        args = json_with(args, "speed",
+                         json_object_new_uint64(would_inflate ? STANDSTILL_SPEED : m->disks[0]->notes.speed));
         args = json_with(args, "buffer", json_object_new_uint64(mirror_get_buffer(m, false)));
-        return job_guest_agent(j, &d->source.use.guest, NULL, "copy", args, NULL, err);
+        r = job_guest_agent(j, &d->source.use.guest, NULL, "copy", args, NULL, err);
+        if (r >= 0 && would_inflate)
+                keep_thin(j, m, d);
+        return r;
 }
 
 static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)

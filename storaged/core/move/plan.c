@@ -386,6 +386,8 @@ static bool mirror_detects_zeroes(const Plan *p)
 {
         enum guest_owner owner = p->use->guest.owner;
 
+        if (owner == GUEST_LIBVIRT && p->thin_step > 0)
+                return true;
         return owner == GUEST_QEMU || p->use->disk.has_zero_detection || (owner == GUEST_PVE && !p->use->disk.device);
 }
 

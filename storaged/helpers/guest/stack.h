@@ -12,6 +12,7 @@
  *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
  *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
  *   resize    gives the disk the "size"
+ *   thin-copy makes the target of the disk's copy detect zeroes; only in storaged-libvirt
  *   tidy      cancels the commit, and closes what the guest no longer uses
  *   flush     writes the cached tables of "node" to its image; only in storaged-guest
  *   flush-all does so for all qcow2 images. Unlike `stop`, it can't pause a guest that somebody has just resumed

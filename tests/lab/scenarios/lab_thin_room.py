@@ -21,7 +21,7 @@ VMIDS = itertools.count(100)
 DOMAIN = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory>
 <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='fd'/><boot dev='hd'/></os><devices><emulator>/usr/bin/qemu-system-x86_64</emulator>
 <disk type='file' device='floppy'><driver type='raw'/><source file='/share/{name}.img'/><target dev='fda'/><readonly/></disk>
-<disk type='block' device='disk'><driver type='raw' cache='none' discard='unmap' detect_zeroes='unmap' {options}/><source dev='{disk}'/>
+<disk type='block' device='disk'><driver type='raw' cache='none' {options}/><source dev='{disk}'/>
 <target dev='vda'/></disk><serial type='file'><source path='/share/{name}.serial' append='on'/></serial>
 <controller type='usb' model='none'/><memballoon model='none'/></devices></domain>"""
 BACKUP = """<domainbackup mode='pull'><server transport='unix' socket='/run/backup.sock'/>
@@ -224,7 +224,7 @@ class Running(RoomCase):
 
 
 class Libvirt(RoomCase):
-    def domain(self, volume, options="", mib=16, start=""):
+    def domain(self, volume, options="discard='unmap' detect_zeroes='unmap'", mib=16, start=""):
         libvirt.up(self.lab)
         guest = Filler(self, volume, mib)
         xml = DOMAIN.format(name=guest.name, disk=self.sh(f"pvesm path {volume}"), options=options)
@@ -254,6 +254,14 @@ class Libvirt(RoomCase):
         self.assertLess(self.mib(self.thin), 420)
         self.assertGreaterEqual(self.log.count("extended"), 3)  # before, during and after the copy
         self.finish(guest)
+
+    def test_a_disk_with_the_default_settings_arrives_thin(self):
+        volume = self.raw(110)
+        guest = self.domain(volume, options="")
+        self.assertEqual(self.move(volume), self.thin)
+        self.finish(guest)
+        disk, = json.loads(self.sh("pvesm list ibm --output-format json"))
+        self.assertLess(disk["space"]["used"], 140 * MIB)
 
     def test_the_copy_of_a_sparse_file_stays_small(self):
         volume = self.file("4G", "write -P 7 100M 40M", form="raw")

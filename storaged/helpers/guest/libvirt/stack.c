@@ -21,6 +21,7 @@
 #include "base/proc.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/place.h"
+#include "wire/image/image.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -148,7 +149,22 @@ static const char *name_node(const xmlNode *layer, const char *kind, char buf[st
         return buf;
 }
 
-/* For a layer below the top. Afterwards it detects zeroes, which libvirt sets only for a top. */
+/* A reopened node loses the options that it is not given again. */
+static int add_settings(const xmlNode *disk, json_object *node)
+{
+        const xmlNode *driver = xml_child(disk, "driver");
+        const char *mode = xml_get(driver, "cache");
+        json_object *cache = json_ensure(node, "cache", json_object_new_object);
+        int r = json_add_string(node, "discard", xml_get(driver, "discard"));
+
+        r = r
+                    ?: json_add_new(cache, "direct",
+                                    json_object_new_boolean(str_eq(mode, "none") || str_eq(mode, "directsync")));
+        r = r ?: json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
+        return r ?: json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX);
+}
+
+/* For a <backingStore> or <mirror> of s->top. Afterwards it detects zeroes, which libvirt has no call for. */
 static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
 {
         const xmlNode *below = xml_child(layer, "backingStore");
@@ -159,6 +175,7 @@ static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
         int r = xml_child(below, "source") ? json_add_string(node, "backing", name_node(below, "format", backing))
                                            : json_add(node, "backing", NULL);
 
+        r = r ?: add_settings(s->top, node);
         r = r ?: json_add_new(node, "read-only", json_object_new_boolean(is_read_only));
         r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
         return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
@@ -171,11 +188,11 @@ static json_object *get_bitmaps(json_object *nodes, const xmlNode *layer)
         return json_get(json_find_row(nodes, "node-name", name_node(layer, "format", name)), "dirty-bitmaps");
 }
 
-static int raise_bitmap(const Stack *s, const xmlNode *disk, const char *name)
+static int raise_bitmap(const Stack *s, const char *name)
 {
         char top[NODE_SIZE], below[NODE_SIZE];
-        AUTO_JSON *part = TEXTS("node", name_node(xml_child(disk, "backingStore"), "format", below), "name", name);
-        AUTO_JSON *merge = TEXTS("node", name_node(disk, "format", top), "target", name);
+        AUTO_JSON *part = TEXTS("node", name_node(xml_child(s->top, "backingStore"), "format", below), "name", name);
+        AUTO_JSON *merge = TEXTS("node", name_node(s->top, "format", top), "target", name);
         int r = json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part));
 
         r = r ?: domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err);
@@ -186,9 +203,9 @@ static int raise_bitmap(const Stack *s, const xmlNode *disk, const char *name)
  * libvirt continues each dirty bitmap in the new overlay, and leaves its older part in the snapshot. That is about to
  * become read-only, where no checkpoint can be deleted. A bitmap with still older parts stays: libvirt accepts no gap.
  */
-static int raise_bitmaps(const Stack *s, const xmlNode *disk)
+static int raise_bitmaps(const Stack *s)
 {
-        const xmlNode *below = xml_child(disk, "backingStore");
+        const xmlNode *below = xml_child(s->top, "backingStore");
         AUTO_JSON *nodes = NULL;
 
         if (domain_list_nodes(s->domain, &nodes, s->err) < 0 || !get_bitmaps(nodes, below) ||
@@ -198,9 +215,14 @@ static int raise_bitmaps(const Stack *s, const xmlNode *disk)
                 const char *name = json_get_string(bitmap, "name");
 
                 if (name && !json_find_row(get_bitmaps(nodes, xml_child(below, "backingStore")), "name", name))
-                        (void) raise_bitmap(s, disk, name); /* likewise */
+                        (void) raise_bitmap(s, name); /* likewise */
         }
         return reopen_node(s, below, true);
+}
+
+static int op_thin_copy(Stack *s)
+{
+        return read_disk(s) ?: reopen_node(s, xml_child(s->top, "mirror"), false);
 }
 
 /* --- overlays */
@@ -255,8 +277,10 @@ static int op_push(Stack *s)
         if (r < 0 || virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
                 return r;
         r = read_disk(s);
-        JSON_EACH (disk, json_get(s->args, "disks"))
-                r = r ?: raise_bitmaps(s, disk_xml_find(s->live, json_get_string(disk, "disk")));
+        JSON_EACH (disk, json_get(s->args, "disks")) {
+                s->top = disk_xml_find(s->live, json_get_string(disk, "disk"));
+                r = r ?: raise_bitmaps(s);
+        }
         return r;
 }
 
@@ -484,7 +508,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
         } ops[] = {
                 { "check", op_check },         { "show", op_show },     { "pin", op_pin },
                 { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
-                { "flush-all", op_flush_all }, { "resize", op_resize },
+                { "flush-all", op_flush_all }, { "resize", op_resize }, { "thin-copy", op_thin_copy },
         };
         AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];
