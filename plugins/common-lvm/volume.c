@@ -15,8 +15,7 @@
 #include "common-lvm/unfinished.h"
 
 #define BITMAP_BYTE_COVERS (512u << 10)
-#define BITMAPS_ROOM 64 /* a month of nightly backups, twice: QEMU stores them all anew before it frees the old ones \
-                         */
+#define BITMAPS_ROOM 64 /* those of a month, twice: QEMU stores them all anew before it frees the old ones */
 #define QCOW2_CLUSTER (128u << 10)
 #define MIB (1u << 20)
 

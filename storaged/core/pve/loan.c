@@ -153,14 +153,16 @@ static int resume(Loan *l)
 static int trim_running(Loan *l, const Need *drive)
 {
         uint64_t begun = now_usec();
+        bool has_failed;
         int r = job_guest_await_turn(l->job, &l->control, l->err) ?: check_only_guest_writes(l) ?: save(l, l->guest);
 
         if (r < 0)
                 return r;
         r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
-        if (r < 0)
+        has_failed = r < 0;
+        r = resume(l);
+        if (r >= 0 && has_failed)
                 r = -EIO;
-        r = resume(l) ?: r;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
         return r;
