@@ -7,6 +7,7 @@
 #include "lvm/grow.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sys/param.h>
 #include <sys/sysmacros.h>
@@ -18,7 +19,9 @@
 #include "lvm/share.h"
 #include "wire/json-rows.h"
 
-#define PLENTY 8 /* times the extension: with that much free in the last report, no new one is needed */
+#define SAMPLES 64
+#define SAMPLE_BYTES (256 << 10) /* includes a whole cluster */
+#define PLENTY 8                 /* times the extension: with that much free in the last report, no new one is needed */
 
 const struct storaged_property grow_params[] = {
         { .name = "volume",
@@ -125,8 +128,26 @@ static uint64_t measure_limit(const Lvm *l, const char *name)
         return image.n_snapshots > 0 || image.has_bitmaps ? 2 * MAX(full, device.bytes) : full;
 }
 
+/*
+ * Cached writes reach the device too late. An image grows without gaps, so it is enough to write back a few samples of
+ * the room behind `end`; all of it would take too long.
+ */
+static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uint64_t size)
+{
+        static const unsigned passes[] = { SYNC_FILE_RANGE_WRITE, SYNC_FILE_RANGE_WAIT_AFTER };
+        uint64_t spacing = MAX((size - MIN(size, end)) / SAMPLES, SAMPLE_BYTES);
+        AUTO(closep) int fd = -EBADF;
+        char path[PATH_MAX];
+
+        if (lvm_device_path(l, name, path, sizeof(path), NULL) == 0)
+                fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        for (size_t i = 0; fd >= 0 && i < 2; i++)
+                for (uint64_t at = end; at < size; at += spacing)
+                        (void) sync_file_range(fd, (off_t) at, SAMPLE_BYTES, passes[i]); /* QEMU gets the errors, too */
+}
+
 /* False: the kernel has no record yet. It begins one, unless that would wait for a suspended device. */
-static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t *ret)
+static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t end, uint64_t *ret)
 {
         DmDevice d;
         int r = dm_lookup(l->vg, name, &d, NULL);
@@ -136,7 +157,10 @@ static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t *r
         r = is_anew ? -ENODATA : dm_get_write_end(l->vg, name, d.bytes, ret);
         if (r == -ENODATA)
                 (void) dm_trace_writes(l->vg, name, d.bytes); /* else the daemon keeps to its estimate */
-        return r == 0;
+        if (r < 0)
+                return false;
+        write_samples_back(l, name, MAX(end, *ret), d.bytes);
+        return dm_get_write_end(l->vg, name, d.bytes, ret) == 0;
 }
 
 int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
@@ -149,7 +173,7 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         /* The image first: while the storage hangs, a new trace would hold the device suspended. */
         r = r ?: thin_end(l, vol.name, &end, err);
         if (r == 0 && storaged_config_get_bool(args, "trace"))
-                is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), &written);
+                is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), end, &written);
         r = r ?: answer_with("end", MAX(end, written), ret, err);
         if (r == 0 && (json_add_uint(*ret, "limit", measure_limit(l, vol.name)) < 0 ||
                        json_add_bool01(*ret, "traced", is_traced) < 0))

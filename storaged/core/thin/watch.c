@@ -63,6 +63,7 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
 
         if (n_pages > d->n_pages) {
                 d->fill.n_writes += n_pages - d->n_pages;
+                d->has_changed |= d->fill.is_blind;
                 w->busy_usec = now;
         }
         d->n_pages = n_pages;
@@ -101,7 +102,7 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
                 d->is_written = d->has_changed = true;
                 c->thin->busy_usec = now;
         }
-        if (d->guest && d->is_cached && !(d->guest->is_heard && d->alert[0]))
+        if (d->guest && (d->is_cached || d->fill.is_blind) && !(d->guest->is_heard && d->alert[0]))
                 count_cached(c->thin, d, now);
         if (d->guest)
                 count_overlays(d->guest, d->storage->pace.step, now);

@@ -36,30 +36,40 @@ class Growth(ThinCase):
         self.grows_before_it_is_full(guest)
 
     def test_polling_sees_writes_that_are_still_in_the_page_cache(self):
-        self.run_on(1, "echo 0 > /proc/sys/vm/dirty_writeback_centisecs")
-        self.addCleanup(self.run_on, 1, "echo 500 > /proc/sys/vm/dirty_writeback_centisecs")
+        self.stop_writeback()
         guest = self.filler(115, 28, options=",cache.direct=off,cache.no-flush=on")
         guest.start(1)
         self.grows_before_it_is_full(guest)
 
     def test_without_qmp_only_new_data_takes_space_also_if_it_is_never_flushed(self):
-        guest = self.filler(138, 1)
+        self.grows_without_qmp(138, "none", rewrites=40, last_mib=160)  # beyond what the kernel's first trace covers
+
+    def test_without_qmp_writes_in_the_page_cache_count(self):
+        self.stop_writeback()
+        self.grows_without_qmp(139, "writeback", rewrites=1, last_mib=48)
+
+    def stop_writeback(self):
+        self.run_on(1, "echo 0 > /proc/sys/vm/dirty_writeback_centisecs; echo 19 > /proc/sys/vm/dirty_background_ratio")
+        self.addCleanup(self.run_on, 1, "echo 500 > /proc/sys/vm/dirty_writeback_centisecs; echo 10 > /proc/sys/vm/dirty_background_ratio")
+
+    def grows_without_qmp(self, vmid, cache, rewrites, last_mib):
+        guest = self.filler(vmid, 1)
         run = f"/run/{guest.name}"
         self.run_on(1, f"mkfifo {run}.in; : > {run}.out; qemu-system-x86_64 -accel tcg,tb-size=16 -m 16 -nodefaults -display none -S"
-                       f" -drive if=virtio,format=qcow2,cache=none,file={guest.disk} -monitor pipe:{run} -pidfile {run}.pid -daemonize")
+                       f" -drive if=virtio,format=qcow2,cache={cache},file={guest.disk} -monitor pipe:{run} -pidfile {run}.pid -daemonize")
         self.wait_for_problem(1, "THIN_DISK_UNWATCHED", guest.volume)
 
         def write(mib):
             self.run_on(1, f"""n=$(grep -c 'VM status' {run}.out || true); printf 'qemu-io virtio0 "write -q {mib}M 4M"\\ninfo status\\n' > {run}.in
                                while test $(grep -c 'VM status' {run}.out) = $n; do sleep 0.2; done""")
-        for _ in range(40):
+        for _ in range(rewrites):
             write(0)
         self.assertLessEqual(self.device_size(1, guest.volume), 64 * MIB)
-        for mib in range(4, 160, 4):  # beyond what the kernel's first trace covers
+        for mib in range(4, last_mib, 4):
             wait_until(lambda end=mib + 6: self.device_size(1, guest.volume) >= end * MIB, "the disk grows ahead", 60, 0.2)
             write(mib)
         self.run_on(1, f"pid=$(cat {run}.pid); echo quit > {run}.in; while test -e /proc/$pid/fd/0; do sleep 0.1; done;"
-                       f" qemu-io -c 'read -P 0xcd 0 80M' -c 'read -P 0xcd 80M 80M' {guest.disk}")
+                       f" qemu-io -c 'read -P 0xcd 0 {last_mib // 2}M' -c 'read -P 0xcd {last_mib // 2}M {last_mib // 2}M' {guest.disk}")
 
     def test_qemus_event_alone_is_enough(self):
         self.restart(1, NO_POLLING)
