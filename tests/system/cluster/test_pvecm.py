@@ -200,7 +200,11 @@ class Growing(MachinesTest):
         self.assertFalse(n3.is_writable())
         self.wait_cluster([n1, n2])
         self.pvecm_refused(n3, f"add --token {n1.token()}", "authkey exists")
+        record = n1.path("etc/pve/priv/storaged/ha/nodes/n3.json")
+        record.parent.mkdir(parents=True)
+        record.write_text('{"version": 1, "number": 2, "state": "down", "proof": "confirmed"}')
         self.assertIn("fence device of a former node", join(n3, "--force").out)
+        self.assertFalse(record.exists())
         self.assertEqual(n1.d.get("/cluster/ha/fence-devices"), [])
 
         n2.power_off()
