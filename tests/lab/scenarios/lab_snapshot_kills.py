@@ -28,6 +28,8 @@ class Kills(SnapshotCase):
         kept = "lost"
         for i, point in enumerate(some(MERGING)):
             for new, victim in (("top", "top"), (f"s{i}", kept)):
+                if point == "merge.bypassed" and victim != "top":  # only a top is emptied
+                    continue
                 self.snapshot(guest, "add", new)
                 kept = new if victim == kept else kept
                 self.die_at(point, f"pvesm snapshot remove {guest.volume} {victim}")
