@@ -279,34 +279,56 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
         return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
 }
 
+/* 0 unless it is a regular file. A link is not followed: it may lead to a mount that hangs. */
 static uint64_t get_mtime_ns(const char *path)
 {
         struct statx st;
 
-        if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_MTIME, &st) < 0)
+        if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_MTIME, &st) < 0 ||
+            !S_ISREG(st.stx_mode))
                 return 0;
         return (uint64_t) st.stx_mtime.tv_sec * 1000000000 + st.stx_mtime.tv_nsec;
+}
+
+/* 1 or 0. A pool has the files of all guests, so an unreadable one counts only if it is named like an overlay. */
+static int is_overlay_of(const char *path, const char *image)
+{
+        AUTO_JSON *rows = json_object_new_array();
+        int r = rows ? add_image(path, rows) : -ENOMEM;
+
+        JSON_EACH (row, rows) {
+                AUTO(lookup_deinit) Lookup base = { 0 };
+                const char *name = json_get_string(row, "path");
+
+                if (str_eq(name, image) || (lookup_path(name, &base) >= 0 && str_eq(base.real, image)))
+                        return 1;
+        }
+        return r == -ENOMEM || file_has_same_stem(path, image) ? r : 0;
 }
 
 int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep)
         char *real = realpath(image, NULL), *dir = real ? strndup(real, (size_t) (strrchr(real, '/') - real)) : NULL;
-        AUTO_JSON *rows = json_object_new_array();
-        int r = !rows ? -ENOMEM
-                : dir ? add_tree(dir, SUBDIRECTORIES_MAX, rows)
-                      : 0; /* the start reports a missing image */
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const uint64_t image_ns = real ? get_mtime_ns(real) : 0;
+        int r = dir ? fs_list_dir(dir, &names) : 0; /* the start reports a missing image */
 
-        if (r < 0)
-                return error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r));
         *ret = json_object_new_object();
-        JSON_EACH (row, rows) {
-                AUTO(freep) char *base = realpath(json_get_string(row, "path"), NULL);
-                uint64_t written_ns = str_eq(base, real) ? get_mtime_ns(json_get_string(row, "key")) : 0;
+        for (size_t i = 0; r == 0 && i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                char shown[PATH_MAX];
+                uint64_t written_ns;
 
+                r = str_printf(&path, "%s/%s", dir, names.items[i]);
+                written_ns = r < 0 || is_ignored(names.items[i]) ? 0 : get_mtime_ns(path);
                 /* The cluster file system keeps whole seconds, so within that second the order is unknown. */
-                if (written_ns / 1000000000 >= after_s && written_ns >= get_mtime_ns(real))
-                        return json_add_string(*ret, "overlay", json_get_string(row, "key"));
+                if (written_ns > 0 && written_ns / 1000000000 >= after_s && written_ns >= image_ns)
+                        r = is_overlay_of(path, real);
+                if (r > 0)
+                        return json_add_string(*ret, "overlay", str_show(path, strlen(path), shown, sizeof(shown)));
         }
-        return 0;
+        return r < 0 && r != -EACCES && r != -ENOENT
+                       ? error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r))
+                       : 0;
 }

@@ -8,6 +8,7 @@ import os
 import re
 import signal
 import sys
+import tempfile
 import time
 import zlib
 from pathlib import Path
@@ -15,11 +16,17 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from hacase import process_state
 from halibvirt import LibvirtCase
+from hangfs import HangFs
 from harness import main, needs_program, run
 from qemuguest import counts
 
 
 class Libvirt(LibvirtCase):
+    def setUp(self):
+        self.dead = HangFs(self.enterContext(tempfile.TemporaryDirectory()) + "/dead")  # before the nodes, which have their own mounts
+        self.addCleanup(self.dead.close)
+        super().setUp()
+
     def ha(self, *words, check=True):
         return self.witness().d.pvesm("ha", *words, check=check)
 
@@ -175,6 +182,9 @@ class Libvirt(LibvirtCase):
         self.migrate_to_n2()
         self.wait_only_on(self.n2)
         self.guests["web"] = self.disk
+        (old.parents[2] / "installer.iso").symlink_to(self.dead.path + "/debian.iso")
+        self.dead.hang()
+        self.addCleanup(self.dead.resume)
         self.n2.wait_unlocked()
         self.n2.lose_power()
         self.wait_only_on(self.wait_runs("web", self.n1, self.n3))
