@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/macro.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
 #include "core/guest/ha-volumes.h"
@@ -291,6 +292,34 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
                     add_domains(json_get(record->data, "guests"), record->name, &under_ha, v) < 0)
                         r = error_oom(err);
         return r;
+}
+
+typedef struct Search {
+        const char *uuid;
+        StrList *nodes;
+} Search;
+
+static int drop_other_nodes(Core *c, void *search, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        const Search *s = search;
+
+        for (size_t i = s->nodes->n; i-- > 0;) {
+                AUTO(freep) char *text = NULL;
+
+                if (record_load_text(&c->paths, RECORD_DEFINITIONS, s->nodes->items[i], &text, err) < 0)
+                        return err->code;
+                if (text && strstr(text, s->uuid))
+                        continue;
+                free(s->nodes->items[i]);
+                VEC_REMOVE(s->nodes, i);
+        }
+        return 0;
+}
+
+int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err)
+{
+        return job_aside(j, drop_other_nodes, &(Search) { uuid, nodes }, err);
 }
 
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)

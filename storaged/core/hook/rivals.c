@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
@@ -31,13 +32,13 @@ static void start_deinit(Start *s)
 /* --- after a mistake in storage.cfg, or a change of `nodes` */
 
 typedef struct Stray {
-        const Need *disk;
-        const Core *core;
-        StrList volids, nodes; /* of the leases that may be its */
+        StrList storages;
+        StrList volids, nodes; /* of their leases */
 } Stray;
 
 static void stray_deinit(Stray *s)
 {
+        strlist_deinit(&s->storages);
         strlist_deinit(&s->volids);
         strlist_deinit(&s->nodes);
 }
@@ -62,38 +63,60 @@ static bool is_loose_file(const Core *c, const char *volid, const char *path)
                paths_of_storage(&c->paths, location, &top) < 0 || str_skip(path, top);
 }
 
-static bool may_be(const Stray *s, const char *volid)
+static bool may_be(const Core *c, const Need *disk, const char *volid)
 {
-        const char *colon = strchr(volid, ':'), *path = s->disk->path;
+        const char *colon = strchr(volid, ':');
 
-        if (volid_is_same(s->disk->volid, volid))
+        if (volid_is_same(disk->volid, volid))
                 return true;
         if (volid_is_loose(volid))
-                return is_loose_file(s->core, volid, path);
-        return !s->disk->volid && colon && (strstr(path, "/images/") || path_is_device(path)) &&
-               str_ends_with(path, volname_canonical(colon + 1));
+                return is_loose_file(c, volid, disk->path);
+        return !disk->volid && colon && (strstr(disk->path, "/images/") || path_is_device(disk->path)) &&
+               str_ends_with(disk->path, volname_canonical(colon + 1));
 }
 
-static int add_if_same_name(void *stray, const char *node, const char *volid)
+static int list_storages(Core *c, void *ids, struct storaged_error *err)
+{
+        (void) err;
+        (void) held_list_storages(&c->paths, ids);
+        return 0;
+}
+
+static int add_lease(void *stray, const char *node, const char *volid)
 {
         Stray *s = stray;
 
-        return may_be(s, volid) && !str_eq(node, s->core->node)
-                       ? strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node)
-                       : 0;
+        return strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node);
+}
+
+static int read_leases(Core *c, void *stray, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        Stray *s = stray;
+
+        VEC_EACH (id, &s->storages)
+                (void) held_each_on(&c->paths, *id, false, add_lease, s, err);
+        return 0;
 }
 
 static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        AUTO(stray_deinit) Stray s = { 0 };
         const Core *c = job_get_core(j);
-        AUTO(stray_deinit) Stray s = { disk, c };
 
         if (is_shared_here(c, disk->volid) || !path_is_local(disk->path))
                 return 0;
-        (void) job_each_held_volume(j, add_if_same_name, &s, &ignored);
+        (void) job_aside(j, list_storages, &ids, &ignored);
+        VEC_EACH (id, &ids)
+                if (!is_shared_here(c, *id) && strlist_adds(&s.storages, *id) < 0)
+                        return error_oom(err);
+        if (s.storages.n > 0)
+                (void) job_aside(j, read_leases, &s, &ignored);
         for (size_t i = 0; i < s.nodes.n; i++)
-                if (!is_shared_here(c, s.volids.items[i]))
+                if (!str_eq(s.nodes.items[i], c->node) && !is_shared_here(c, s.volids.items[i]) &&
+                    may_be(c, disk, s.volids.items[i]))
                         return error_set(
                                 err, -EBUSY,
                                 "disk %s is volume '%s', which is active on node '%s', but storage.cfg does not "
@@ -255,6 +278,15 @@ static bool may_conflict(const Guest *g, const Need *n)
         return n->role == NEED_BACKING || n->role == NEED_ARGUMENT;
 }
 
+/* Only then do the definitions of other guests matter. */
+static bool has_shareable(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->is_shareable)
+                        return true;
+        return false;
+}
+
 int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -269,6 +301,8 @@ int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_e
                         return error_oom(err);
         if (nodes.n == 0 || g->needs.n == 0)
                 return 0;
+        if (!has_shareable(g))
+                (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
         (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
         r = check_disks(j, &s, err);
         GUEST_EACH_NEED (ours, g)

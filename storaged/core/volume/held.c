@@ -57,6 +57,13 @@ int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err)
         return search(c, &(Search) { fn, userdata }, err);
 }
 
+int held_list_storages(const Paths *p, StrList *ret)
+{
+        AUTO(freep) char *dir = NULL;
+
+        return record_directory(p, RECORD_LEASE, &dir) ?: file_cache_list(dir, ret);
+}
+
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
                  struct storaged_error *err)
 {
