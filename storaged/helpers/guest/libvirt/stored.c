@@ -176,11 +176,12 @@ int stored_list(const char *root, json_object *places, json_object **ret, struct
 /* NULL while libvirt itself has paused or is migrating it. */
 static const char *read_state(const xmlNode *status)
 {
-        const char *state = xml_get(status, "state");
+        const char *state = xml_get(status, "state"), *reason = xml_get(status, "reason");
 
         if (str_skip(xml_get(xml_child(status, "job"), "async") ?: "", "migration"))
                 return NULL;
-        return !str_eq(state, "paused") || str_eq(xml_get(status, "reason"), "user") ? state : NULL;
+        /* A guest that was restored in the paused state keeps the second reason. */
+        return !str_eq(state, "paused") || str_eq(reason, "user") || str_eq(reason, "migration") ? state : NULL;
 }
 
 int stored_read_status(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
