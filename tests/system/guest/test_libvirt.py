@@ -43,7 +43,7 @@ class Libvirt(ClusterTest):
     def setUp(self):
         super().setUp()
         self.libvirtds = {}
-        self.detour = LinkFs(self.tmp + "/detour", self.tmp)  # before the nodes, which have their own mounts
+        self.detour = LinkFs(self.tmp + "/mounts/detour", self.tmp)  # before the nodes, which have their own mounts
         self.addCleanup(self.detour.close)
         self.n1, self.n2 = self.start_all()
         pool = os.path.join(self.tmp, "pool")
