@@ -38,6 +38,7 @@ class HangFs:
         self.lock = threading.Lock()
         self.is_hanging = False
         self.error = 0  # of every request
+        self.df_seconds = 0.0  # how late statfs() is answered
         self.held: list[bytes] = []
         self.end = os.eventfd(0)
         self.thread = threading.Thread(target=self.serve, daemon=True)
@@ -58,6 +59,8 @@ class HangFs:
                 continue
             error, body = (self.error, b"") if self.error else self.answer(op, node, request[40:])
             reply = struct.pack("IiQ", 16 + len(body), -error, unique) + body
+            if op == STATFS and self.df_seconds:
+                select.select([self.end], [], [], self.df_seconds)
             with self.lock:
                 if self.is_hanging:
                     self.held.append(reply)

@@ -22,6 +22,7 @@
 
 #define ACTIVATE_TIMEOUT_USEC (30 * USEC_PER_SEC)
 #define STATUS_TIMEOUT_USEC (3500 * USEC_PER_MSEC)
+#define SLOW_STATUS_TIMEOUT_USEC (15 * USEC_PER_SEC)
 #define PROBE_INTERVAL_USEC (1200 * USEC_PER_MSEC)
 #define PAUSE_MIN_USEC (1 * USEC_PER_SEC)
 #define PAUSE_MAX_USEC (30 * USEC_PER_SEC)
@@ -50,7 +51,7 @@ typedef struct StorageRuntime {
         bool is_retired;   /* its definition is gone or has changed: ends after the calls that were begun */
         bool is_lingering; /* retired, but it was busy or its server away: the timer tries again */
         bool is_closing;
-        bool has_hung;        /* a call has timed out, and the storage has not been active since */
+        unsigned n_hangs;     /* calls that have timed out since the storage was last active */
         bool is_repair_tried; /* since the health check was raised */
         StorageStatus status;
         sd_event_source *timer;                          /* the next refresh */
@@ -176,7 +177,7 @@ static void refresh_end(StorageRuntime *rt)
         runtime_report(rt);
         if (rt->status.state == STORAGE_ACTIVE) {
                 rt->pause_usec = 0;
-                rt->has_hung = false;
+                rt->n_hangs = 0;
                 if (rt->type->is_probed)
                         runtime_look_again(rt, PROBE_INTERVAL_USEC);
         } else {
@@ -219,7 +220,7 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         borrower_drop(&rt->borrower);
         rt->is_calling = rt->is_activated = false;
         if (why->code == -ETIMEDOUT) {
-                rt->has_hung = true;
+                rt->n_hangs++;
                 runtime_set_state(rt, STORAGE_UNRESPONSIVE, why->text);
                 runtime_report(rt);
                 rt->pause_usec = next_pause(rt->pause_usec, PAUSE_MAX_USEC);
@@ -260,7 +261,7 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
         unsigned flags = is_only_refresh ? 0 : BORROW_URGENT;
         uint64_t now = now_usec();
 
-        if (rt->has_hung)
+        if (rt->n_hangs > 0)
                 flags |= BORROW_SUSPECT;
         if (!rt->borrower.worker && now < rt->retry_usec)
                 return error_set(err, -EAGAIN,
@@ -405,7 +406,7 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
         } else if (err) {
                 bool silent = err->code == -ETIMEDOUT || err->code == -EHOSTUNREACH || err->code == -ECONNREFUSED ||
                               err->code == -ENETUNREACH || err->code == -EHOSTDOWN ||
-                              (err->code == -EAGAIN && rt->has_hung);
+                              (err->code == -EAGAIN && rt->n_hangs > 0);
 
                 runtime_set_state(rt, silent ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
         } else if (json_parse(body, len, &status) < 0) {
@@ -425,12 +426,18 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
         refresh_end(rt);
 }
 
+/* Every third try is patient, which tells a slow storage from a dead one. It stays so while the answers are slow. */
+static bool may_be_slow(const StorageRuntime *rt)
+{
+        return rt->n_hangs > 0 ? rt->n_hangs % 3 == 2 : rt->status.latency_usec > STATUS_TIMEOUT_USEC / 2;
+}
+
 /* Puts a status call at the head of the queue, so that it does not wait for other calls. */
 static bool runtime_submit_refresh(StorageRuntime *rt, bool needs_activation)
 {
         StorageCall call = { .op = "status",
                              .fd = -1,
-                             .timeout_usec = STATUS_TIMEOUT_USEC,
+                             .timeout_usec = may_be_slow(rt) ? SLOW_STATUS_TIMEOUT_USEC : STATUS_TIMEOUT_USEC,
                              .needs_activation = needs_activation,
                              .done = on_status,
                              .userdata = rt };
@@ -465,7 +472,7 @@ static void runtime_refresh(StorageRuntime *rt)
 {
         StorageTable *t = rt->table;
         bool can_survey = rt->type->is_pooled && rt->is_activated && rt->status.state == STORAGE_ACTIVE &&
-                          !rt->borrower.worker && !rt->queue.head;
+                          !rt->borrower.worker && !rt->queue.head && !may_be_slow(rt);
 
         if (rt->is_refreshing)
                 return;
@@ -600,7 +607,7 @@ static int await_refresh(Job *j, const char *id, struct storaged_error *err)
         call = job_call_new(j, err, "waiting for storage '%s' to answer", id);
         if (!call)
                 return err->code;
-        if (rt->has_hung)
+        if (rt->n_hangs > 0)
                 rt->retry_usec = 0;
         storage_refresh(c, config_find(c->config, id), on_awaited, call);
         return job_call_wait(call, NULL, NULL, NULL, err);

@@ -138,6 +138,13 @@ class Hanging(Many):
     def test_more_hang_than_may_be_abandoned(self):
         self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "1"))
 
+    def test_a_storage_that_stays_slow_is_active_again(self):
+        with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
+            self.start(self.dirs(["slow"], fs.path))
+            fs.df_seconds = 4
+            self.d.settled("slow", "unresponsive")
+            self.d.settled("slow", "active", 90)
+
     def test_definitions_are_removed_while_their_status_hangs(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.start(self.dirs(["bad"], fs.path) + self.dirs(names(100)))
