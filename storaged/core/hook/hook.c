@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
 #include "core/guest/checkpoints.h"
 #include "core/guest/follow.h"
 #include "core/guest/places.h"
@@ -312,6 +313,19 @@ static int on_restore(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
+/* Autostart waits for quorum, which a guest on local volumes does not need. */
+static bool has_to_queue(const Hook *h)
+{
+        VEC_EACH (v, &h->volumes) {
+                AUTO(freep) char *id = strndup(v->volid, strcspn(v->volid, ":"));
+                const StorageConfig *s = id ? config_find(h->core->config, id) : NULL;
+
+                if (!s || s->is_shared || membership_is_quorate(h->core->members))
+                        return true;
+        }
+        return false;
+}
+
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const Migration *m = &h->migration;
@@ -322,7 +336,7 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
         if (m->name && !traces_show_arrival(h->core, m))
                 return error_set(err, -EBUSY, "it is being migrated from node %s to %s: see `pvesm work list`",
                                  m->source, m->target);
-        return !m->name && h->volumes.n > 0 ? autostart_check(h->core, h->event.name, err) : 0;
+        return !m->name && has_to_queue(h) ? autostart_check(h->core, h->event.name, err) : 0;
 }
 
 static bool is_base_device(const GuestVolume *v)

@@ -270,7 +270,9 @@ class ColdStart(Migrating):
         names = ["db", "web", "app"]
         for name in (*names, "manual"):
             self.add_guest(name, storage="late" if name == "web" else "pool")
-        for name in names:
+        n1.d.add_dir("own", nodes="n1")
+        self.add_guest("firewall", storage="own")
+        for name in (*names, "firewall"):
             self.virsh(n1, "autostart", name)
         n1.d.pvesm("guest", "policy", "set", "--order", "db,web")
         libvirtd.stop()
@@ -284,7 +286,8 @@ class ColdStart(Migrating):
         n1.start()
         wait_until(lambda: not n1.quorate(), "n1 has no quorum")
         libvirtd.start()
-        self.assertEqual(self.virsh(n1, "list", "--name").out.split(), [])
+        self.assertEqual(self.virsh(n1, "list", "--name").out.split(), ["firewall"])
+        self.virsh(n1, "destroy", "firewall")
         n2.start_corosync()
         n2.start()
         wait_until(lambda: "can't start all guests with autostart yet: guest web" in n1.d.log, "web waits for its storage", PATIENCE, 0.1)
