@@ -86,6 +86,21 @@ static void memory_never_keeps_a_guest_from_its_own_node(void **state)
         assert_true(f->records[LAST].state == HA_STATE_STARTED && f->records[LAST].owner == LAST);
 }
 
+static void a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+
+        (void) state;
+        f->facts[LAST].report.outcome = HA_OUTCOME_BLOCKED;
+        f->facts[LAST].report.usec = T0;
+        f->facts[LAST].unfit = 7;
+        decide(f, T0);
+        assert_true(f->d.statuses[LAST].reason == HA_REASON_BLOCKED && f->records[LAST].tried == 0);
+        f->facts[LAST].unfit = 6;
+        decide(f, T0);
+        assert_true(f->records[LAST].state == HA_STATE_STOPPED && f->records[LAST].tried == ha_node_bit(LAST));
+}
+
 static void a_start_that_hangs_holds_up_later_ones_for_a_while(void **state)
 {
         AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
@@ -415,6 +430,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),
+                cmocka_unit_test(a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one),
                 cmocka_unit_test(a_start_that_hangs_holds_up_later_ones_for_a_while),
                 cmocka_unit_test(a_failover_takes_the_delay_the_wait_and_both_proofs),
                 cmocka_unit_test(timers_do_not_run_before_membership_events),

@@ -184,11 +184,26 @@ static bool lacks_storage(const HaCluster *c, int i, int node)
         return false;
 }
 
+static bool has_fit_alternative(HaRound *round, int i)
+{
+        HaRecord *r = &round->d->records[i];
+        const HaNodeSet tried = r->tried;
+        int node;
+
+        r->tried |= ha_node_bit(r->owner);
+        node = ha_place(&round->placer, i).node;
+        r->tried = tried;
+        return ha_node_bit(node) & ~round->c->facts[i].unfit;
+}
+
 static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
 {
         HaRecord *r = &round->d->records[i];
         HaNodeSet unfit = outcome == HA_OUTCOME_ENDED ? 0 : round->c->facts[i].unfit & ha_node_bit(r->owner);
 
+        /* The check may be wrong, as when a hook creates the bridge. A start that had to wait has not confirmed it. */
+        if (unfit && outcome == HA_OUTCOME_BLOCKED && !has_fit_alternative(round, i))
+                unfit = 0;
         if (outcome == HA_OUTCOME_ENDED) /* what kept it from migrating does not keep it from starting elsewhere */
                 r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
