@@ -17,20 +17,32 @@
 /* The cluster file system takes 1 MiB for a file and 128 MiB in all, and the leases must always fit. */
 #define RECORD_BYTES_MAX (900u << 10)
 #define CLUSTER_BYTES_MAX (48u << 20)
+#define HA_BYTES_MAX (96u << 20) /* of all records, up to which those of HA guests may grow */
+#define GROWTH_STEP (8u << 10)
 #define PERIOD_USEC (60 * USEC_PER_SEC) /* libvirt does not touch the definition for a snapshot or a checkpoint */
 
 /* --- one guest */
 
 static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
 
+static size_t get_size(json_object *record)
+{
+        return strlen(json_text(record) ?: "");
+}
+
+static void drop_history(json_object *record)
+{
+        for (const char *const *key = history; *key; key++)
+                json_object_object_del(record, *key);
+}
+
 static void make_fit(json_object *record)
 {
-        if (strlen(json_text(record) ?: "") <= RECORD_BYTES_MAX)
+        if (get_size(record) <= RECORD_BYTES_MAX)
                 return;
         log_warning("guest %s has too many snapshots or checkpoints to take them to another node",
                     json_get_string(record, "name"));
-        for (const char *const *key = history; *key; key++)
-                json_object_object_del(record, *key);
+        drop_history(record);
 }
 
 static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
@@ -81,10 +93,40 @@ static int call_firmware(Job *j, const char *op, const char *xml, json_object *r
         return job_domain_call(j, op, NULL, args, ret, err);
 }
 
+static int check_room(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_DOMAIN, &names, err);
+        uint64_t bytes = 0;
+
+        (void) data;
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen;
+
+                r = record_path(&c->paths, RECORD_DOMAIN, names.items[i], &path) ?: fs_look(path, &seen);
+                if (r < 0)
+                        return error_set(err, r, "can't read the definition of %s: %s", names.items[i], fs_strerror(r));
+                bytes += seen.bytes;
+        }
+        if (bytes > HA_BYTES_MAX)
+                return error_set(err, -ENOSPC,
+                                 "the copies of libvirt's guests have used up their room in the cluster directory: "
+                                 "delete snapshots or checkpoints");
+        return r;
+}
+
+/* Adding up all records is too slow for each small change. */
+static int check_growth(Job *j, size_t old_size, json_object *record, struct storaged_error *err)
+{
+        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_aside(j, check_room, NULL, err) : 0;
+}
+
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL, *answer = NULL;
         int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+        const size_t old_size = get_size(record);
 
         if (r < 0 || !is_ours(j, record))
                 return r;
@@ -94,7 +136,7 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
                         return error_oom(err);
         if (r < 0 || json_object_equal(json_get(answer, "firmware"), json_get(record, "firmware")))
                 return r;
-        return set_firmware(record, answer, err) ?: job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+        return set_firmware(record, answer, err) ?: check_growth(j, old_size, record, err) ?: job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
 }
 
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
@@ -104,11 +146,28 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0)
-                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: set_firmware(record, old, err) ?: write_if_changed(j, uuid, record, old, err);
+                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: set_firmware(record, old, err) ?: check_growth(j, get_size(old), record, err) ?: write_if_changed(j, uuid, record, old, err);
         if (r != -ENOSPC && r != -EFBIG)
                 return r;
         log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
+        if (!record)
+                return 0;
+        drop_history(record);
+        (void) write_if_changed(j, uuid, record, old, err); /* see job_domain_check_firmware() */
         return 0;
+}
+
+/* While the record is another node's, each start here would replace the firmware's state with that copy again. */
+int job_domain_check_firmware(Job *j, const char *uuid, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+
+        if (r < 0 || !json_get(record, "firmware") || is_ours(j, record))
+                return r;
+        return error_set(
+                err, -EAGAIN,
+                "the cluster directory has no room for its UEFI variables and TPM state: delete files in /etc/pve");
 }
 
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
@@ -177,7 +236,7 @@ static uint64_t get_share(const Core *c)
 static int publish_changed(Job *j, Round *round, const char *name, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
-        int r = read_domain(j, name, &domain, &record, err), bytes = r < 0 ? 0 : (int) strlen(json_text(record) ?: "");
+        int r = read_domain(j, name, &domain, &record, err), bytes = r < 0 ? 0 : (int) get_size(record);
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0 && !round->has_read_ha)

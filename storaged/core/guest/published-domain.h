@@ -11,7 +11,9 @@ extern const Duty publish_domains_duty;
 void publish_domains_end(Core *c);
 /* For the owner of an HA guest. */
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
-/* After that: adds the UEFI variables and the TPM state that it has on this node, and appends their paths. */
+/* After that, before a start. -EAGAIN: there was no room to take its UEFI variables and TPM state over. */
+int job_domain_check_firmware(Job *j, const char *uuid, struct storaged_error *err);
+/* Also after it: adds the UEFI variables and the TPM state that it has on this node, and appends their paths. */
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
 /* This node no longer has the guest. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);

@@ -157,6 +157,29 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         check(self.n1, b"second")
 
+    def test_uefi_variables_in_a_crowded_cluster_directory(self):
+        self.edit(self.n1, "<os>", "<os firmware='efi'>")
+        Path(self.n1.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd").write_bytes(os.urandom(256 << 10))
+        self.ha("add", "vm:web", "--state", "stopped", "--max_restart", "0", "--max_relocate", "0")
+        record = Path(self.n1.pve, f"priv/storaged/domains/{self.n1.virsh('domuuid', 'web').out.strip()}.json")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        for i in range(127):
+            record.with_name(f"{i}.json").write_bytes(bytes(1 << 20))
+        record.with_name("rest.json").write_bytes(bytes(450 << 10))  # leaves room for all but a second copy
+        self.ha("relocate", "vm:web", "n2")
+        self.wait(lambda: self.record("web").get("owner") == "n2", "it is relocated")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.results(self.n2, "hastart"), "n2 has tried")
+        self.assertNotIn("OK", self.results(self.n2, "hastart"), "its next start would bring back n1's variables")
+        for i in range(4):
+            record.with_name(f"{i}.json").unlink()
+        self.wait(lambda: "OK" in self.results(self.n2, "hastart"), "it starts")
+        self.assertEqual(json.loads(record.read_text())["node"], "n2")
+        with Path(self.n2.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd").open("ab") as f:
+            f.write(os.urandom(256 << 10))
+        self.wait(lambda: "TPM state to the cluster: the copies" in self.n2.d.log, "the rest is kept for the leases")
+        self.assertLess(record.stat().st_size, 400 << 10)
+
     def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
         self.use_qcow2()
         self.n1.virsh("snapshot-create-as", "web", "first")

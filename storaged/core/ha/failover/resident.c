@@ -439,7 +439,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         /* It starts without these, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
-        r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
+        r->refusal = runner->activate(j, &r->guest, &active, why);
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
                 return domain_may_start_later(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED
                                                                                   : HA_OUTCOME_FAILED;

@@ -9,7 +9,9 @@
 #include "core/guest/inventory.h"
 #include "core/guest/overlays.h"
 #include "core/guest/portable.h"
+#include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
+#include "core/ha/store/identity.h"
 #include "core/job/record.h"
 
 FsSeen ha_domain_look(const Core *c, const char *name)
@@ -156,6 +158,15 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
         return r < 0 ? r : job_check_no_newer_overlay(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, err);
 }
 
+/* The hook activates its volumes. */
+static int activate(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
+{
+        const HaUuid uuid = ha_uuid_read_local(job_get_core(j), g->name);
+
+        (void) active;
+        return uuid.text[0] ? job_domain_check_firmware(j, uuid.text, err) : 0;
+}
+
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         return job_domain_do(j, g->name, DOMAIN_START, err);
@@ -188,6 +199,7 @@ const HaRunner ha_domain_runner = {
         .list_volumes = list_volumes,
         .sync = sync_definition,
         .check_recovery = check_recovery,
+        .activate = activate,
         .start = start,
         .shut_down = shut_down,
         .kill = destroy,
