@@ -18,9 +18,11 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/digest.h"
 #include "base/fs.h"
 #include "base/vec.h"
 
+#define HASH_DIGITS 15
 #define TABLE_MAX (16u << 20)
 
 /* Decodes \ooo (space, tab, line feed and backslash), in place. */
@@ -148,6 +150,19 @@ int mounts_text_list_aliases(const char *table, const char *path, StrList *ret)
                         r = strlist_adds(ret, alias);
         }
         return r;
+}
+
+uint64_t mounts_hash(const char *text)
+{
+        AUTO(freep) char *table = NULL, *all = NULL;
+        char hex[DIGEST_SHA1_HEX];
+
+        if (fs_read_file("/proc/self/mountinfo", TABLE_MAX, &table, NULL) < 0 ||
+            str_printf(&all, "%s%s", table, text) < 0)
+                return 0;
+        digest_sha1_hex(all, strlen(all), hex);
+        hex[HASH_DIGITS] = '\0';
+        return strtoull(hex, NULL, 16);
 }
 
 int mounts_list_aliases(const char *path, StrList *ret)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What is mounted where, according to the kernel's table: no mount is touched, so nothing can hang. */
+#include <stdint.h>
+
 #include "base/str.h"
 
 typedef struct Mount {
@@ -21,3 +23,5 @@ int mounts_text_is_fuse(const char *table, const char *path);
 int mounts_list_aliases(const char *path, StrList *ret);
 /* The same, from a table's text. */
 int mounts_text_list_aliases(const char *table, const char *path, StrList *ret);
+/* 60 bits that change with the table of mounts, and with `text`. 0: the table is unreadable. */
+uint64_t mounts_hash(const char *text);

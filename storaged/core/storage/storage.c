@@ -9,10 +9,12 @@
  */
 #include "core/storage/storage.h"
 
+#include <signal.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mounts.h"
 #include "base/strmap.h"
 #include "base/vec.h"
 #include "core/storage/storage-queue.h"
@@ -31,12 +33,20 @@
 #define STALE_PAUSE_MAX_USEC (5 * USEC_PER_SEC) /* the administrator waits for the new mount */
 #define LET_GO_PAUSE_MAX_USEC (60 * USEC_PER_SEC)
 #define STALL_PAUSE_USEC (3 * USEC_PER_SEC) /* each try may leave a worker that hangs in the kernel */
+#define EAGER_HANGS 4
 #define CRASH_WINDOW_USEC (10 * USEC_PER_SEC)
 
 typedef struct Waiter {
         void (*fn)(void *userdata);
         void *userdata;
 } Waiter;
+
+/* The last worker that has timed out. */
+typedef struct Hang {
+        pid_t pid;
+        uint64_t mounts; /* mounts_hash() at that time */
+        uint64_t until_usec;
+} Hang;
 
 typedef struct StorageRuntime {
         StorageTable *table;
@@ -53,6 +63,7 @@ typedef struct StorageRuntime {
         bool is_closing;
         unsigned n_hangs;     /* calls that have timed out since the storage was last active */
         bool is_repair_tried; /* since the health check was raised */
+        Hang hang;
         StorageStatus status;
         sd_event_source *timer;                          /* the next refresh */
         sd_event_source *burial;                         /* of a retired one */
@@ -208,6 +219,7 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         StorageRuntime *rt = userdata;
         LogContext context = { .storage = rt->id };
         uint64_t now = now_usec();
+        pid_t pid = worker_get_pid(w);
 
         log_full(LOG_WARNING, 0, &context, "%s", why->text);
         if (worker_is_reassigning(w)) { /* it has not touched this storage: try another one */
@@ -222,6 +234,7 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         if (why->code == -ETIMEDOUT) {
                 rt->n_hangs++;
                 runtime_set_state(rt, STORAGE_UNRESPONSIVE, why->text);
+                rt->hang = (Hang) { pid, mounts_hash(""), now + (now_usec() - rt->status.since_usec) };
                 runtime_report(rt);
                 rt->pause_usec = next_pause(rt->pause_usec, PAUSE_MAX_USEC);
                 rt->retry_usec = now + rt->pause_usec;
@@ -254,6 +267,16 @@ static void on_evicted(void *userdata)
                 runtime_look_again(rt, PAUSE_MAX_USEC);
 }
 
+/*
+ * A worker that can't be killed ends when its storage is back. Until then the pauses double without a limit, or more
+ * such workers would use up --max-abandoned for all storages. A new mount is tried at once.
+ */
+static bool still_hangs(const StorageRuntime *rt)
+{
+        return rt->n_hangs >= EAGER_HANGS && now_usec() < rt->hang.until_usec && rt->hang.pid > 0 &&
+               kill(rt->hang.pid, 0) == 0 && mounts_hash("") == rt->hang.mounts;
+}
+
 /* Returns as borrower_acquire(). */
 static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
 {
@@ -263,6 +286,8 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
 
         if (rt->n_hangs > 0)
                 flags |= BORROW_SUSPECT;
+        if (!rt->borrower.worker && still_hangs(rt))
+                return error_set(err, -ETIMEDOUT, "%s", rt->why_gone);
         if (!rt->borrower.worker && now < rt->retry_usec)
                 return error_set(err, -EAGAIN,
                                  "storage '%s': its process keeps crashing and is restarted in %.1f s; last reason: %s",

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/digest.h"
 #include "base/fs.h"
 #include "base/mounts.h"
 #include "base/str.h"
@@ -27,7 +26,6 @@
 #define MEMORY_USEC (10 * USEC_PER_SEC)
 #define MOUNT_TABLE_MAX (16u << 20)
 #define MARKS "/run/storaged/hanging-paths"
-#define MARK_DIGITS 15 /* of a hash; an offset has 63 bits */
 
 typedef struct Attempt {
         char path[PATH_MAX];
@@ -131,16 +129,8 @@ static uint64_t get_timeout_usec(const char *path)
 /* After any change of the mounts, the path may lead somewhere else, so it gets another byte. */
 static int choose_byte(const char *path, short type, struct flock *ret)
 {
-        AUTO(freep) char *table = NULL, *key = NULL;
-        char hex[DIGEST_SHA1_HEX];
-
-        if (fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0 ||
-            str_printf(&key, "%s%s", table, path) < 0)
-                return -EIO;
-        digest_sha1_hex(key, strlen(key), hex);
-        hex[MARK_DIGITS] = '\0';
-        *ret = (struct flock) { .l_type = type, .l_start = strtoll(hex, NULL, 16), .l_len = 1 };
-        return 0;
+        *ret = (struct flock) { .l_type = type, .l_start = (off_t) mounts_hash(path), .l_len = 1 };
+        return ret->l_start > 0 ? 0 : -EIO;
 }
 
 static bool is_marked(const char *path)

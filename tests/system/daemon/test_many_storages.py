@@ -145,6 +145,16 @@ class Hanging(Many):
             self.d.settled("slow", "unresponsive")
             self.d.settled("slow", "active", 90)
 
+    def test_a_start_that_waits_leaves_few_workers_behind(self):
+        with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
+            self.start(self.dirs(["bad"], fs.path), args=("--stall-wait", "90"))
+            fs.hang()
+            self.d.settled("bad", "unresponsive")
+            self.assertIn("unresponsive", self.d.pvesm("activate", "bad:100/vm-100-disk-0.raw", check=False, timeout=150).err)
+            self.assertLessEqual(self.d.get("/nodes/n1/workers")["abandoned"], 7)
+            fs.resume()
+            self.d.settled("bad", "active", 60)
+
     def test_definitions_are_removed_while_their_status_hangs(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.start(self.dirs(["bad"], fs.path) + self.dirs(names(100)))
