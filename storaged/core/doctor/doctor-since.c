@@ -22,11 +22,12 @@ void doctor_annotate(Doctor *d)
         for (size_t i = 0; i < json_count_rows(d->rows); i++) {
                 json_object *row = json_get_row(d->rows, i);
 
-                if (!doctor_is_problem(row))
+                if (!doctor_is_problem(row) && !json_get(row, "action"))
                         continue;
                 message_code_annotate(row, "summary");
                 message_code_annotate(row, "action");
-                (void) json_push(problems, json_object_get(row));
+                if (doctor_is_problem(row))
+                        (void) json_push(problems, json_object_get(row));
         }
         if (d->report)
                 first_seen_mark(&d->core->first_seen, d->report, problems, keys, time(NULL));
