@@ -16,7 +16,7 @@ const STALE_AFTER = {
   health: /\/ceph\/|\/(health|doctor|problems)$/,
   alarm: /\/(alarms|problems)$/,
   // Not sent by the server: a `status` event that changes more than figures.
-  state: /^\/cluster\/storages$|\/(content|health|doctor)$/,
+  state: /^\/cluster\/storages$|\/(content|health|doctor|problems)$/,
 };
 
 export type EventType = keyof typeof STALE_AFTER;

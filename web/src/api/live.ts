@@ -1,6 +1,7 @@
 // One event stream for the page. It also tells whether the daemon can be reached.
 import { now } from '../i18n/format';
 import { createStore } from '../store';
+import { pollOnlyWhileAttended } from './attention';
 import { request } from './client';
 import { applyEvent } from './events';
 import { EVENT_TYPES } from './invalidation';
@@ -15,6 +16,7 @@ const SILENCE_MS = 40_000;
 export const disconnectedSince = createStore<number | undefined>(undefined);
 
 let onOpen: (() => void) | undefined;
+let onChange: (() => void) | undefined;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -39,6 +41,7 @@ function readStream(signal: AbortSignal): Promise<boolean> {
         watchdog = setTimeout(end, SILENCE_MS);
         disconnectedSince.set(undefined);
         if (type !== 'ping') applyEvent(type, JSON.parse(event.data) as object);
+        if (type !== 'ping' && type !== 'status') onChange?.();
         onOpen?.();
       });
     }
@@ -86,6 +89,7 @@ function setLive(isWanted: boolean) {
 export async function startLiveUpdates(renewal: Promise<void>) {
   const update = () => setLive(session.get()?.isExpired === false);
   const opened = new Promise<void>((resolve) => (onOpen = resolve));
+  onChange = pollOnlyWhileAttended(document);
   setLive(!!storedTicket());
   await renewal;
   update();
