@@ -27,7 +27,7 @@ struct MountProbe {
         atomic_int n_users; /* the thread may outlive the storage */
         int error;
         bool wants_space, is_nested;
-        struct statvfs space;
+        MountAnswer answer;
         uint64_t begin_usec;
         char below[PATH_MAX]; /* or "" */
         char path[];
@@ -48,8 +48,9 @@ static void *probe_run(void *probe)
         if (p->error == 0 && p->below[0] &&
             statx(AT_FDCWD, p->below, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &dir) == 0)
                 p->is_nested = dir.stx_dev_major != x.stx_dev_major || dir.stx_dev_minor != x.stx_dev_minor;
-        if (p->error == 0 && p->wants_space && statvfs(p->path, &p->space) < 0)
+        if (p->error == 0 && p->wants_space && statvfs(p->path, &p->answer.space) < 0)
                 p->error = errno;
+        p->answer.usec = now_usec() - p->begin_usec;
         probe_unref(p);
         return NULL;
 }
@@ -72,7 +73,7 @@ static MountProbe *probe_begin(const char *path, const char *dir, bool wants_spa
         return NULL;
 }
 
-static int probe_wait(MountProbe **probe, unsigned wait_ms, struct statvfs *ret_space, bool *ret_is_nested)
+static int probe_wait(MountProbe **probe, unsigned wait_ms, MountAnswer *ret, bool *ret_is_nested)
 {
         struct timespec end;
         int r;
@@ -86,8 +87,8 @@ static int probe_wait(MountProbe **probe, unsigned wait_ms, struct statvfs *ret_
         if (pthread_clockjoin_np((*probe)->thread, NULL, CLOCK_MONOTONIC, &end) != 0)
                 return -EINPROGRESS;
         r = -(*probe)->error;
-        if (r == 0 && ret_space)
-                *ret_space = (*probe)->space;
+        if (r == 0 && ret)
+                *ret = (*probe)->answer;
         if (r == 0 && ret_is_nested)
                 *ret_is_nested = (*probe)->is_nested;
         probe_unref(*probe);
@@ -95,11 +96,16 @@ static int probe_wait(MountProbe **probe, unsigned wait_ms, struct statvfs *ret_
         return r;
 }
 
-int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, struct statvfs *ret_space)
+int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, MountAnswer *ret)
 {
         if (!*probe)
-                *probe = probe_begin(path, NULL, ret_space != NULL);
-        return probe_wait(probe, wait_ms, ret_space, NULL);
+                *probe = probe_begin(path, NULL, true);
+        return probe_wait(probe, wait_ms, ret, NULL);
+}
+
+bool mount_probe_is_overdue(const MountProbe *probe)
+{
+        return probe && now_usec() - probe->begin_usec > MOUNT_SILENCE_S * USEC_PER_SEC;
 }
 
 int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_nested)
@@ -110,7 +116,7 @@ int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_
         if (!*probe)
                 *probe = probe_begin(path, dir, false);
         r = probe_wait(probe, wait_ms, NULL, is_nested);
-        if (*probe && now_usec() - (*probe)->begin_usec > MOUNT_SILENCE_S * USEC_PER_SEC)
+        if (mount_probe_is_overdue(*probe))
                 return -ETIMEDOUT;
         return r == -ESTALE ? r : 0;
 }

@@ -11,11 +11,14 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/clock.h"
 #include "base/str.h"
 #include "common-file/store.h"
 
 #define EXPLAIN_MS 500u /* with WAIT_SILENCE_MS, less than the daemon waits for a status */
 #define BUSY_MS 8000u   /* other operations can wait longer for a mount that guests keep busy */
+#define SLOW_MS 1000u
+#define MEASURE_MS 100u
 #define SCAN_MS 10000u
 
 static const NetStoreKind *kind_of(const NetStore *n)
@@ -27,6 +30,7 @@ static void forget_mount(NetStore *n)
 {
         filestore_release_mount(&n->files);
         mount_probe_drop(&n->probe);
+        n->n_slow = 0;
         mount_info_deinit(&n->mount);
 }
 
@@ -93,23 +97,47 @@ static int explain_failure(NetStore *n, int code, STORAGED_ERR)
                          fs->storage, fs->path, strerror(-code));
 }
 
+/* A single late answer is the end of an outage. */
+bool netstore_is_slow(const NetStore *n)
+{
+        return n->n_slow >= 2;
+}
+
+/* For a slow mount, the previous answer counts until the next one is overdue. */
+static int probe(NetStore *n, unsigned wait_ms)
+{
+        MountAnswer answer;
+        int r = mount_probe(&n->probe, n->files.path, netstore_is_slow(n) ? 0 : wait_ms, &answer);
+
+        if (r == -EINPROGRESS && !mount_probe_is_overdue(n->probe))
+                return netstore_is_slow(n) ? 0 : r;
+        n->n_slow = r >= 0 && answer.usec > SLOW_MS * USEC_PER_MSEC ? n->n_slow + 1 : 0;
+        if (r >= 0)
+                n->space = tree_local_space_of(&answer.space);
+        return r;
+}
+
+void netstore_measure(NetStore *n)
+{
+        if (check_server(n, MEASURE_MS, NULL) >= 0 && find_mount(n, false, NULL) > 0 && probe(n, 0) >= 0)
+                (void) probe(n, 0);
+}
+
 /* As find_mount(), but the mount must also answer. */
 static int find_live_mount(NetStore *n, unsigned wait_ms, STORAGED_ERR)
 {
         uint64_t deadline_ms = wait_now_ms() + wait_ms;
         int r = find_mount(n, false, err);
-        struct statvfs space;
 
         if (r <= 0)
                 return r;
-        r = mount_probe(&n->probe, n->files.path, wait_ms, &space);
+        r = probe(n, wait_ms);
         if (r < 0 && r != -EINPROGRESS) /* that request may date from an outage that is over */
-                r = mount_probe(&n->probe, n->files.path, (unsigned) wait_left_ms(deadline_ms), &space);
+                r = probe(n, (unsigned) wait_left_ms(deadline_ms));
         if (r < 0) {
                 filestore_release_mount(&n->files);
                 return explain_failure(n, r, err);
         }
-        n->space = tree_local_space_of(&space);
         return 1;
 }
 

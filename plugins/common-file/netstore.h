@@ -32,10 +32,15 @@ struct NetStore {
         MountInfo mount; /* the last one that was recognised as ours */
         MountProbe *probe;
         TreeSpace space; /* from the last probe */
+        unsigned n_slow; /* probes in a row that were answered late */
 };
 
 void netstore_deinit(NetStore *n);
 int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR);
+/* Whether the mount keeps answering, but too late to wait for it in a status. */
+bool netstore_is_slow(const NetStore *n);
+/* For a type that has asked its server in another way, in vain: finds out over several calls if it is only slow. */
+void netstore_measure(NetStore *n);
 
 int netstore_activate(void *self, STORAGED_ERR);
 int netstore_deactivate(void *self, STORAGED_ERR);

@@ -8,9 +8,10 @@
  *   data      the kernel's mount. For guests, qemu-img and all changes. Only accessed after the server has answered.
  *
  * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, with the mount for both.
+ * So is one whose server is too slow for our timeouts, while that lasts.
  *
- * Invariants: the mount is only accessed just after the server has answered; only this export is ever mounted at its
- * path; a failed activation leaves no mount.
+ * Invariants: only a probe's thread accesses the mount unless the server has just answered; only this export is ever
+ * mounted at its path; a failed activation leaves no mount.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -135,6 +136,13 @@ static int open_mount(Nfs *n, STORAGED_ERR)
         return filestore_take_mount(&n->fs, m.id, err);
 }
 
+static int use_mount_only(Nfs *n)
+{
+        if (n->fs.control != n->fs.data)
+                n->fs.control = tree_free(n->fs.control);
+        return NFS_E_MOUNT_ONLY;
+}
+
 /* Adds the storage's name to errors of the connection. NFS_E_MOUNT_ONLY: continue as a NetStore. */
 static int check_server(Nfs *n, STORAGED_ERR)
 {
@@ -142,15 +150,14 @@ static int check_server(Nfs *n, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        if (n->is_mount_only)
-                return NFS_E_MOUNT_ONLY;
+        if (n->is_mount_only || netstore_is_slow(&n->net))
+                return use_mount_only(n);
         if (!n->link.nfs && mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1 && mount_version(&m))
                 link_prefer(&n->link, mount_version(&m));
         r = link_check(&n->link, &why);
         if (r < 0 && !n->link.nfs && n->link.lacks_v4_0) {
                 n->is_mount_only = true;
-                n->fs.control = tree_free(n->fs.control);
-                return NFS_E_MOUNT_ONLY;
+                return use_mount_only(n);
         }
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
@@ -174,7 +181,7 @@ static int reach_directly(Nfs *n, unsigned planes, STORAGED_ERR)
 
         if (r != 0)
                 return r;
-        if (!fs->control) {
+        if (!fs->control || fs->control == fs->data) {
                 r = nfs_tree_new(&n->link, mount_tree, n, &fs->control);
                 if (r < 0)
                         return error_set(err, r, "out of memory");
@@ -473,9 +480,9 @@ static int judge_mount(Nfs *n, const MountInfo *m, struct storaged_status *s, ST
         return 0;
 }
 
-static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
+/* Returns as check_server(). */
+static int ask_status(Nfs *n, struct storaged_status *ret, STORAGED_ERR)
 {
-        Nfs *n = self;
         AUTO(mount_info_deinit) MountInfo m = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         struct storaged_status s = { .size = sizeof(s) };
@@ -484,7 +491,7 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 
         r = reach_directly(n, FILESTORE_CONTROL, err);
         if (r != 0)
-                return r < 0 ? r : netstore_status(n, ret, err);
+                return r;
         r = n->fs.control->ops->space(n->fs.control, &space);
         if (r < 0)
                 return error_set(err, r,
@@ -503,6 +510,16 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         s.size = ret->size;
         *ret = s;
         return 0;
+}
+
+static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
+{
+        Nfs *n = self;
+        int r = ask_status(n, ret, err);
+
+        if (r == -ETIMEDOUT)
+                netstore_measure(&n->net);
+        return r == NFS_E_MOUNT_ONLY ? netstore_status(n, ret, err) : r;
 }
 
 /*
@@ -561,7 +578,7 @@ static int nfs_act(const struct storaged_host *host, void *self, const char *act
 {
         Nfs *n = self;
 
-        if (strcmp(action, "fence-probe") == 0 && check_server(n, NULL) == NFS_E_MOUNT_ONLY)
+        if (strcmp(action, "fence-probe") == 0 && check_server(n, NULL) == NFS_E_MOUNT_ONLY && n->is_mount_only)
                 return error_set(err, -EOPNOTSUPP, "storage '%s' can't prove a fence: enable NFS 4.0 on its server",
                                  n->fs.storage);
         return nfs_fencing_act(&n->link, &n->fs, &(FencingCall) { host, action, args, fn, userdata }, err);

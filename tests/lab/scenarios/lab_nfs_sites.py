@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""NFS as sites set it up, with the kernel's server on node 2: root_squash, nested exports, a new address, no NFS 4.0."""
+"""NFS as sites set it up, with the kernel's server on node 2: root_squash, nested exports, a new address, load, no NFS 4.0."""
 import os
 import sys
 
@@ -70,7 +70,21 @@ class Sites(LabCase):
         self.must(1, "umount -l /mnt/pve/moved")
         self.wait_status("moved", '"active":1')
 
-    def test_4_a_server_without_4_0(self):
+    def test_4_a_slow_server_is_not_dead(self):
+        self.wait_unmounted()
+        self.export("slow", 4)
+        self.add("slow")
+        volume = "slow:100/vm-100-disk-0.raw"
+        self.must(1, "pvesm alloc slow 100 '' 4M")
+        # Only packets with the flag PSH wait: a busy server's kernel still accepts connections at once.
+        self.must(2, "tc qdisc add dev vec2 root handle 1: prio bands 4 && tc qdisc add dev vec2 parent 1:4 netem delay 2700ms && "
+                     "tc filter add dev vec2 parent 1: protocol ip u32 match ip sport 2049 0xffff match u8 8 8 at 33 flowid 1:4")
+        self.addCleanup(self.must, 2, "tc qdisc del dev vec2 root")
+        self.wait_status("slow", "does not answer")
+        self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=240)
+        self.wait_status("slow", '"active":1')
+
+    def test_5_a_server_without_4_0(self):
         self.wait_unmounted()
         self.must(2, "rpc.nfsd 0 && rpc.nfsd --no-udp --grace-time 10 -N 3 -N 4.0 4 && grep -e -4.0 /proc/fs/nfsd/versions")
         self.export("new", 6)
