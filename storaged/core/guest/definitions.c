@@ -217,9 +217,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
-                return 0;
-        r = watch(c, err) ?: job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
+        r = watch(c, err);
         if (r >= 0 && definitions_find(c, file))
                 r = job_inventory_here(j, &query, &v, err);
         INVENTORY_EACH (g, &v)
@@ -229,6 +227,9 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 note_unleased_guests(c, &v);
         if (r >= 0 && v.lacks_layers)
                 duty_want(c, &definitions_duty, SILENCE_USEC);
+        if (r < 0 || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
+                return r;
+        r = job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
         JSON_EACH (row, json_get(old, "guests")) {
                 const char *uuid = json_get_string(row, "uuid");
 
@@ -247,7 +248,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
 static void on_event(Core *c, const DutyEvent *e)
 {
         (void) e;
-        if (!c->is_stopping && membership_is_cluster(c->members))
+        if (!c->is_stopping)
                 duty_want(c, &definitions_duty, DELAY_USEC);
 }
 

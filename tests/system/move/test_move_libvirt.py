@@ -65,6 +65,17 @@ class Libvirt(WithLibvirt, DaemonTest):
         for verb, name in (("snapshot", "s2"), ("delsnapshot", "s1"), ("rollback", "s1")):
             self.cli_refused(self.d.pvesm(verb, volume, name, check=False), text="<backingStore>")
 
+    def test_a_guest_outside_all_storages_starts_without_storaged(self):
+        path = self.d.path(self.boot(self.volid))
+        self.virsh("destroy", "web")
+        xml = pathlib.Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text().replace(path, str(pathlib.Path(path).rename(self.tmp + "/outside.raw"))))
+        self.virsh("define", xml)
+        wait_until(pathlib.Path(self.root, "var/lib/storaged/unleased-guests.json").exists, "it is noted")
+        self.d.stop()
+        self.virsh("start", "web")
+        self.guest.writes()
+
     def test_a_stopped_guest_follows_a_rename_and_starts(self):
         self.boot(self.volid)
         self.assertIn("is in use by guest web (vda)", self.refusal("rename", self.volid, "--vmid", "300"))
