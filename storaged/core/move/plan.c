@@ -260,7 +260,7 @@ static void choose_snapshots(Plan *p)
 
         if (p->n_snapshots == 0)
                 return;
-        if (!from || !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
+        if (!from || !storage_can_hold_snapshots(p->to) || !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
                 p->loss = "the target has no snapshots in this format";
         else if (p->source->name.is_template)
                 p->loss = "a new template can't have snapshots";
@@ -677,6 +677,17 @@ int plan_make(Job *j, const MoveSpec *spec, const Source *source, MovePlan *ret,
 
         assert(spec->storage);
         return r < 0 ? r : plan_target(j, spec, source, json_get_row(statuses, 0), ret, err);
+}
+
+int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan *ret, struct storaged_error *err)
+{
+        const PlanFacts f = { .spec = &(MoveSpec) { 0 },
+                              .here = job_get_core(j)->node,
+                              .source = source,
+                              .from = move_find_storage(j, source->volid, err),
+                              .to = { to->id, to->type_name, to } };
+
+        return f.from ? move_check_memory(plan_decide(&f, ret), err) : err->code;
 }
 
 int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)

@@ -93,3 +93,5 @@ void plan_deinit(MovePlan *p);
 int plan_decide(const PlanFacts *facts, MovePlan *ret);
 /* Collects the facts about spec->storage, and decides. Deinit *ret also after an error. */
 int plan_make(Job *j, const MoveSpec *spec, const Source *source, MovePlan *ret, struct storaged_error *err);
+/* For a storage that this node does not have yet, so its state and its free space are not checked. It does not wait. */
+int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan *ret, struct storaged_error *err);

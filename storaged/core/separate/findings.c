@@ -48,6 +48,11 @@ static const struct {
         [FINDING_FULL_CLONE] = { "FULL_CLONE", "allow for its full size", true },
         [FINDING_FOREIGN_DISK] = { "FOREIGN_DISK", "make sure that no other node uses it", true },
         [FINDING_NOT_VERIFIED] = { "NOT_VERIFIED", "revoke the node's access on the server", true },
+        [FINDING_FENCING_IS_ON] = { "FENCING_IS_ON",
+                                    "keep it while the disks move; turn fencing off and disarm HA before detach",
+                                    true },
+        [FINDING_OTHER_CLIENTS] = { "OTHER_CLIENTS",
+                                    "give clients outside the cluster a user of their own before detach", true },
 };
 
 void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
@@ -68,6 +73,12 @@ void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ..
         free(f.text);
         free(f.remedy);
         plan->is_incomplete = true;
+}
+
+void finding_set_remedy(SeparatePlan *plan, const char *remedy)
+{
+        if (!plan->is_incomplete && str_set(&plan->blockers.items[plan->blockers.n - 1].remedy, remedy) < 0)
+                plan->is_incomplete = true;
 }
 
 int findings_check(const SeparatePlan *plan, struct storaged_error *err)

@@ -17,7 +17,7 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 
 enum separate_work {
         WORK_READY,      /* fails unless the node can control its services */
-        WORK_SURVEY,     /* answers with its part of the plan */
+        WORK_SURVEY,     /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
         WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
         WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
@@ -26,6 +26,7 @@ enum separate_work {
         WORK_DEACTIVATE, /* a SeparateStorage */
         WORK_LEAVE,      /* the journal, with the commit */
         WORK_REJOINED,   /* fails unless the node has rejoined */
+        WORK_RETURN,     /* {"from", "storage"}: answers with {"reason"} if that volume could not move there */
 };
 
 /* Makes any node do that work. `args` and `ret` may be NULL. */
@@ -70,8 +71,8 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
 
 /* The whole plan. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
-/* All of it that does not concern the target. */
-int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_error *err);
+/* All of it but the trial of the target. `target` NULL: the disks have moved, and the node is about to be detached. */
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
 /* --- survey.c: the node's guests, and what they need from shared storages */
@@ -82,6 +83,8 @@ work_fn survey_work;
 
 /* --- target.c: the dedicated storage */
 
+/* storage.cfg as it would be. The caller frees *ret, also after a failure. */
+int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err);
 /* Adds its type, its free space and what is wrong with it. */
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err);
 step_fn target_define, target_undefine;
@@ -89,7 +92,9 @@ step_fn target_define, target_undefine;
 /* --- volumes.c */
 
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
-work_fn attributes_work, media_work, delete_work;
+/* Refuses an abort that could not bring the disks back. */
+int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err);
+work_fn attributes_work, media_work, delete_work, return_work;
 
 /* --- sides.c: which storage belongs to which side */
 

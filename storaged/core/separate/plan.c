@@ -7,6 +7,8 @@
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
 #include "core/separate/parts.h"
+#include "core/storage/identity.h"
+#include "wire/json-build.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
@@ -86,7 +88,7 @@ static int add_managers(Core *c, void *plan, struct storaged_error *err)
 }
 
 /* A resource of our own HA has no VMID: its record says where it is. */
-static int add_ha_resources(Job *j, SeparatePlan *plan, struct storaged_error *err)
+static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore store = { 0 };
@@ -96,7 +98,7 @@ static int add_ha_resources(Job *j, SeparatePlan *plan, struct storaged_error *e
                 return r;
         node = ha_policy_find_node(&store.policy, plan->node);
         if (store.mode == HA_ARMED && node != HA_NONE && store.nodes[node].watchdog_s > 0)
-                finding_add(plan, FINDING_AUTOMATIC_FENCING, "HA would fence node '%s' when it leaves", plan->node);
+                finding_add(plan, fencing, "HA would fence node '%s' when it leaves", plan->node);
         r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
@@ -133,7 +135,8 @@ static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
         return r;
 }
 
-static int check_others(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+static int check_others(Job *j, const char *node, enum finding_code fencing, SeparatePlan *plan,
+                        struct storaged_error *err)
 {
         AUTO(separations_deinit) Separations all = { 0 };
         int r = journal_list(j, &all, err);
@@ -144,8 +147,7 @@ static int check_others(Job *j, const char *node, SeparatePlan *plan, struct sto
                 if (!str_eq(s->node, node) && s->state != SEPARATION_DONE)
                         finding_add(plan, FINDING_OTHER_SEPARATION, "node '%s' is being separated", s->node);
         if (fencing_is_automatic(job_get_core(j)))
-                finding_add(plan, FINDING_AUTOMATIC_FENCING, "automatic fencing would reset node '%s' when it leaves",
-                            node);
+                finding_add(plan, fencing, "automatic fencing would reset node '%s' when it leaves", node);
         return 0;
 }
 
@@ -247,11 +249,11 @@ static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err
 /* --- the whole plan */
 
 /* Replaces the plan with the node's part of it. */
-static int ask_survey(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+static int ask_survey(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *answer = NULL;
-        int r = ask_work(j, node, WORK_SURVEY, NULL, &answer, err);
+        int r = ask_work(j, node, WORK_SURVEY, target, &answer, err);
 
         if (r < 0)
                 return r;
@@ -260,33 +262,38 @@ static int ask_survey(Job *j, const char *node, SeparatePlan *plan, struct stora
         return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
 }
 
-int plan_survey(Job *j, const char *node, SeparatePlan *ret, struct storaged_error *err)
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
 {
+        AUTO(freep) char *section = target ? identity_section(target) : NULL;
+        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
+        const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
         const Core *c = job_get_core(j);
         int r;
 
         if (!membership_find(c->members, node))
                 return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
-        r = str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
+        r = (target && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
         if (r < 0 || findings_check(ret, NULL) < 0)
                 return r;
-        r = ask_survey(j, node, ret, err);
+        r = ask_survey(j, node, args, ret, err);
         if (r >= 0)
-                r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, ret, err);
+                r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, fencing, ret, err);
         if (r >= 0)
                 r = add_storages(j, node, ret, err) ?: check_unshared(j, ret, err);
         if (r >= 0)
-                r = add_ha_resources(j, ret, err);
+                r = add_ha_resources(j, fencing, ret, err);
         return r < 0 ? r : job_aside(j, add_managers, ret, err);
 }
 
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err)
 {
+        AUTO(config_freep) Config *config = NULL;
         int r;
 
         if (!request->target.storage)
                 return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
-        r = plan_survey(j, request->node, ret, err);
+        r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
+        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
         if (r >= 0 &&
             (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
                 r = error_oom(err);

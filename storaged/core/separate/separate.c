@@ -99,7 +99,9 @@ static int command_run(Job *j, void *data, json_object **ret, struct storaged_er
                 job_log(j, "Node %s is no longer a member: the journal is removed, and nothing is undone.", s.node);
                 return journal_remove(j, s.node, err);
         }
-        r = separation_run(j, &s, request->phase, err);
+        r = request->phase == SEPARATE_ABORT ? volumes_check_return(j, &s, err) : 0;
+        if (r >= 0)
+                r = separation_run(j, &s, request->phase, err);
         if (r >= 0)
                 log_next(j, &s);
         return r;
@@ -140,6 +142,7 @@ static const struct {
         [WORK_MEDIA] = { "media", media_work },    [WORK_ATTRIBUTES] = { "attributes", attributes_work },
         [WORK_DELETE] = { "delete", delete_work }, [WORK_DEACTIVATE] = { "deactivate", deactivate_work },
         [WORK_LEAVE] = { "leave", leave_work },    [WORK_REJOINED] = { "rejoined", rejoin_work },
+        [WORK_RETURN] = { "return", return_work },
 };
 
 int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,

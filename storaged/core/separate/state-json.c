@@ -113,6 +113,7 @@ const JsonField separate_plan_fields[] = {
         JSON_STRUCTS(SeparatePlan, blockers, "blockers", finding_fields, JSON_REQUIRED),
         JSON_STRUCTS(SeparatePlan, warnings, "warnings", finding_fields, JSON_ALWAYS),
         JSON_UINT(SeparatePlan, bytes, "bytes", JSON_ALWAYS),
+        JSON_UINT(SeparatePlan, needed, "needed"),
         JSON_STRING(SeparatePlan, node, "node", JSON_REQUIRED),
         JSON_STRUCT(SeparatePlan, votes, "votes", votes_fields, JSON_IF(SeparatePlan, has_votes)),
         JSON_STRING(SeparatePlan, storage, "storage"),

@@ -14,8 +14,6 @@ typedef struct SeparateVolume {
         char *volid, *content, *format;
         char *base; /* it is a linked clone of this volume */
         uint64_t vmid, size, snapshots;
-        uint64_t data; /* only while planning: what it uses, or else its size */
-        bool is_thin;  /* likewise */
         enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
         bool has_vmid;
         bool is_live;             /* a running guest has it open */
@@ -93,6 +91,8 @@ enum finding_code {
         FINDING_FULL_CLONE,
         FINDING_FOREIGN_DISK,
         FINDING_NOT_VERIFIED,
+        FINDING_FENCING_IS_ON,
+        FINDING_OTHER_CLIENTS,
         FINDING_CODE_MAX,
 };
 
@@ -119,8 +119,9 @@ typedef struct SeparatePlan {
         SeparateStorages storages;
         StrList ha, replication;
         VEC(SeparateFinding) blockers, warnings;
-        uint64_t bytes; /* to move or copy */
-        bool has_votes; /* without them, the cluster was in no state to be asked any further */
+        uint64_t bytes;  /* to move or copy */
+        uint64_t needed; /* for those on the target; 0: the node has not said */
+        bool has_votes;  /* without them, the cluster was in no state to be asked any further */
         SeparateVotes votes;
         char *storage, *type; /* of the target */
         bool has_avail, has_estimate;
@@ -237,6 +238,7 @@ typedef struct Separation {
         /* These are not stored. */
         const SeparateRequest *request; /* of the running command; NULL on the node */
         bool is_alone;                  /* this is the node, which is leaving: only its own copy is written */
+        bool awaits_administrator;      /* the command ends here: Proxmox VE's steps come next */
         char found[512];                /* what the running step has found */
 } Separation;
 
@@ -245,6 +247,8 @@ typedef struct Separation {
 /* Adds a blocker or a warning, with its remedy. */
 void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
+/* Replaces the remedy of the blocker that was added last. */
+void finding_set_remedy(SeparatePlan *plan, const char *remedy);
 /* -EBUSY with the first blocker, if there is one. */
 int findings_check(const SeparatePlan *plan, struct storaged_error *err);
 

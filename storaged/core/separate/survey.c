@@ -3,9 +3,12 @@
  * The leaving node's part of the plan: its guests, and what they have on shared storages. A volume belongs to a guest
  * if the guest refers to it. One that only has the guest's number in its name, such as a backup, is listed and stays.
  */
+#include <sys/param.h>
+
 #include "base/mounts.h"
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
+#include "core/move/plan.h"
 #include "core/separate/parts.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
@@ -16,8 +19,11 @@ typedef struct Survey {
         Core *core;
         SeparatePlan plan;
         Inventory here, everyone;
-        const char *storage;     /* the one that is being looked at */
-        SeparateVolumes content; /* its volumes, as it lists them */
+        Config *preview;
+        const StorageConfig *target; /* in that; NULL: no move is planned */
+        MoveSurvey moves;            /* of `storage` */
+        const char *storage;         /* the one that is being looked at */
+        SeparateVolumes content;     /* its volumes, as it lists them */
 } Survey;
 
 static void survey_deinit(Survey *v)
@@ -26,6 +32,8 @@ static void survey_deinit(Survey *v)
         separate_volumes_deinit(&v->content);
         inventory_deinit(&v->here);
         inventory_deinit(&v->everyone);
+        inventory_deinit(&v->moves.guests);
+        config_freep(&v->preview);
 }
 
 static bool is_snippet(enum need_role role)
@@ -125,18 +133,36 @@ static int add_relatives(Survey *v, SeparateVolume *row)
         return 0;
 }
 
-/* What a live move would refuse. It can't be asked yet, because the target may not exist. */
-static void check_live_disk(Survey *v, const Guest *g, const Need *drive, const SeparateVolume *volume)
+static void add_obstacle(SeparatePlan *plan, const char *volid, const MovePlan *move)
 {
-        const StorageConfig *s = config_find(v->core->config, v->storage);
-        bool are_internal = str_eq(volume->format, "qcow2") && s && !storage_has_chains(s);
+        if (move->obstacle == OBSTACLE_SNAPSHOTS) {
+                finding_add(plan, FINDING_SNAPSHOTS, "volume '%s': %s", volid, move->reason);
+        } else if (move->obstacle == OBSTACLE_CONTENT) {
+                finding_add(plan, FINDING_TARGET_CONTENT, "volume '%s': %s", volid, move->reason);
+        } else if (!move->is_possible) {
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "volume '%s': %s", volid, move->reason);
+                finding_set_remedy(plan, move->remedy);
+        }
+}
 
-        if (g->is_container || str_skip(drive->slot, "tpmstate") || drive->is_readonly || drive->is_shareable)
-                finding_add(&v->plan, FINDING_GUEST_NOT_MOVABLE, "volume '%s' can't move while guest %s runs",
-                            volume->volid, g->id);
-        if (volume->snapshots > 0 && (are_internal || g->owner != GUEST_QEMU))
-                finding_add(&v->plan, FINDING_SNAPSHOTS, "the snapshots of '%s' can't move while guest %s runs",
-                            volume->volid, g->id);
+/* What the move itself would refuse, and the room that it would take. */
+static int check_move(Job *j, Survey *v, const SeparateVolume *row, struct storaged_error *err)
+{
+        const StorageConfig *target = v->target;
+        AUTO(source_deinit) Source source = { 0 };
+        AUTO(plan_deinit) MovePlan move = { 0 };
+        int r = job_move_survey(j, v->storage, &v->moves, err)
+                        ?: source_read(j, &v->moves.guests, row->volid, &source, err);
+
+        if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)) &&
+            str_printf(&source.base, "%s%s", target->id, strchr(row->base, ':')) < 0)
+                return error_oom(err);
+        if (r < 0 || plan_preview(j, &source, target, &move, err) < 0)
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+        else
+                add_obstacle(&v->plan, row->volid, &move);
+        v->plan.needed += MAX(move.needed, 1);
+        return job_check_stop(j, err);
 }
 
 /* Returns whether a running guest has it open. */
@@ -153,8 +179,6 @@ static bool check_users(Survey *v, const SeparateVolume *volume)
                 if (!is_disk(volume))
                         finding_add(&v->plan, FINDING_MEDIA, "running guest %s has '%s' in its drive", g->id,
                                     volume->volid);
-                else
-                        check_live_disk(v, g, drive, volume);
         }
         return is_live;
 }
@@ -175,7 +199,7 @@ static int count_snapshots(Job *j, const Survey *v, SeparateVolume *row, struct 
 static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
 {
         AUTO(separate_volume_deinit)
-        SeparateVolume row = { .size = listed->size, .data = listed->data, .is_thin = listed->is_thin };
+        SeparateVolume row = { .size = listed->size };
         int r;
 
         if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
@@ -191,8 +215,10 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
         if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
                 return error_oom(err);
         v->plan.bytes += g ? row.size : 0;
+        v->plan.needed += row.action == ACTION_COPY ? row.size : 0;
         row = (SeparateVolume) { 0 };
-        return 0;
+        return g && is_disk(listed) && v->target ? check_move(j, v, &v->plan.volumes.items[v->plan.volumes.n - 1], err)
+                                                 : 0;
 }
 
 static void check_references(Survey *v)
@@ -224,16 +250,6 @@ static int check_leases(Core *c, void *survey, struct storaged_error *err)
         return held_each_on(&c->paths, ((Survey *) survey)->storage, false, check_lease, survey, err);
 }
 
-static int read_listed(json_object *row, SeparateVolume *ret, struct storaged_error *err)
-{
-        json_object *space = json_get(row, "space");
-        int r = json_struct_read(listed_volume_fields, row, ret, err);
-
-        ret->is_thin = space;
-        ret->data = json_get_uint(space ?: row, "used", ret->size);
-        return r;
-}
-
 static int list_content(Job *j, Survey *v, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
@@ -242,7 +258,7 @@ static int list_content(Job *j, Survey *v, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
                 r = VEC_PUSH(&v->content, (SeparateVolume) { 0 }) < 0
                             ? error_oom(err)
-                            : read_listed(json_get_row(rows, i), &v->content.items[i], err);
+                            : json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err);
         return r;
 }
 
@@ -253,6 +269,8 @@ static int add_storage(Job *j, Survey *v, struct storaged_error *err)
         int r = 0;
 
         separate_volumes_deinit(&v->content);
+        inventory_deinit(&v->moves.guests);
+        v->moves = (MoveSurvey) { 0 };
         if (s && storage_config_is_usable_on(s, v->core->node) && list_content(j, v, err) < 0) {
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
                 return job_check_stop(j, err);
@@ -440,13 +458,24 @@ static int add_node(Survey *v)
         return str_set(&v->plan.node, v->core->node) ?: check_ceph_daemons(v);
 }
 
+/* The trial of the target reports a type that this node lacks. */
+static int read_target(Survey *v, json_object *args, struct storaged_error *err)
+{
+        const char *text = json_get_string(args, "definition") ?: "";
+
+        if (config_parse(v->core->schema, text, strlen(text), &v->preview) < 0)
+                return error_oom(err);
+        v->target = config_find(v->preview, json_get_string(args, "storage") ?: "");
+        v->target = side_is_provable(v->target) ? v->target : NULL;
+        return 0;
+}
+
 int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(survey_deinit) Survey v = { .core = job_get_core(j) };
         AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
-        int r = side_collect(j, side_is_cluster, v.core->node, &storages, err);
+        int r = side_collect(j, side_is_cluster, v.core->node, &storages, err) ?: read_target(&v, args, err);
 
-        (void) args;
         if (r >= 0)
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
         if (r >= 0)

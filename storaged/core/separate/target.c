@@ -61,8 +61,7 @@ static int define(Job *j, define_fn fn, const SeparateTarget *t, const SeparateR
 
 /* --- the plan */
 
-/* storage.cfg as it would be. */
-static int preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err)
+int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err)
 {
         const char *type = request->target.type, *id = request->target.storage, *all = c->config->text;
         AUTO(pairs_deinit) Pairs pairs = { 0 };
@@ -98,17 +97,16 @@ static void check_definition(const Config *config, const StorageConfig *target, 
         VEC_EACH (v, &plan->volumes) {
                 const char *content = v->content ?: "";
 
-                if (v->action != ACTION_STAY && !(target->contents & content_from_string(content)))
-                        finding_add(plan,
-                                    v->action == ACTION_MOVE ? FINDING_TARGET_CONTENT
-                                    : str_eq(content, "iso") ? FINDING_MEDIA
-                                                             : FINDING_GUEST_FILE,
+                if (v->action == ACTION_COPY && !(target->contents & content_from_string(content)))
+                        finding_add(plan, str_eq(content, "iso") ? FINDING_MEDIA : FINDING_GUEST_FILE,
                                     "storage '%s' does not take content '%s', such as '%s'", target->id, content,
                                     v->volid);
-                if (v->snapshots > 0 && !storage_can_hold_snapshots(target))
-                        finding_add(plan, FINDING_SNAPSHOTS, "storage '%s' can't hold the snapshots of '%s'",
-                                    target->id, v->volid);
         }
+        VEC_EACH (row, &plan->storages)
+                if (storage_get_traits(target)->cluster_id_length > 0 && str_eq(row->type, target->type_name))
+                        finding_add(plan, FINDING_OTHER_CLIENTS,
+                                    "the user of storage '%s' may then reach its pool only from the remaining nodes",
+                                    row->id);
 }
 
 static int try_lun(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err)
@@ -181,38 +179,19 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
         return 0;
 }
 
-/* A disk that is thin, or becomes so, needs room only for its data, unless the target allocates all of it. */
-static uint64_t count_needed(const SeparatePlan *plan, const StorageConfig *target)
-{
-        const Feature *raw = target->type ? type_find_feature(target->type, "raw", false) : NULL;
-        bool is_sparse = raw && (raw->current & STORAGED_FEATURE_SPARSEINIT);
-        uint64_t bytes = 0;
-
-        VEC_EACH (v, &plan->volumes) {
-                if (v->action == ACTION_STAY)
-                        continue;
-                if (storage_is_thin(target) && str_eq(v->content, "images"))
-                        bytes += storage_count_thin(target, v->size, v->data, v->snapshots + 1);
-                else
-                        bytes += v->is_thin && is_sparse ? v->data : v->size;
-        }
-        return bytes;
-}
-
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(config_freep) Config *config = NULL;
         const StorageConfig *target;
-        uint64_t needed;
+        uint64_t needed = plan->needed ?: plan->bytes;
         int r;
 
-        if (preview(job_get_core(j), request, &config, err) < 0) {
+        if (target_preview(job_get_core(j), request, &config, err) < 0) {
                 finding_add(plan, FINDING_TARGET_INVALID, "%s%s%s", err->param, err->param[0] ? ": " : "", err->text);
                 return 0;
         }
         target = config_find(config, request->target.storage);
         check_definition(config, target, plan);
-        needed = count_needed(plan, target);
         r = str_set(&plan->type, target->type_name) < 0
                     ? error_oom(err)
                     : (request->target.wwid ? try_lun : try_storage)(j, request, plan, err);

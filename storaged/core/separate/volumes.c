@@ -12,10 +12,11 @@
 #include "core/guest/inventory.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
-#include "core/move/move.h"
+#include "core/move/plan.h"
 #include "core/separate/parts.h"
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
+#include "wire/json-build.h"
 #include "wire/volname.h"
 
 typedef int (*volume_fn)(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err);
@@ -276,7 +277,8 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
 
 static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
-        int r = plan_survey(j, s->node, ret, err);
+        const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
+        int r = plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err);
 
         return r < 0 ? r : findings_check(ret, err);
 }
@@ -341,6 +343,39 @@ static int delete_old(Job *j, Separation *s, const char *node, SeparateVolume *v
                 separation_log(j, s, "  %s is kept: %s", outdated, err->text);
         v->has_kept = true;
         v->is_kept = r < 0;
+        return job_check_stop(j, err);
+}
+
+/* A volume with a mark is on its way already. */
+int return_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(source_deinit) Source source = { 0 };
+        AUTO(plan_deinit) MovePlan move = { 0 };
+        int r = source_read(j, NULL, json_get_string(args, "from") ?: "", &source, err);
+        const StorageConfig *home = config_find(job_get_core(j)->config, json_get_string(args, "storage") ?: "");
+
+        if (r >= 0 && source.mark.state == MARK_NONE && side_is_provable(home))
+                r = plan_preview(j, &source, home, &move, err);
+        *ret = TEXTS("reason", move.reason, "remedy",
+                     move.obstacle == OBSTACLE_SNAPSHOTS ? "stop the guest, or delete them" : move.remedy);
+        return r;
+}
+
+/* If the node can't tell, the abort is tried: its steps have their own checks. */
+int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err)
+{
+        VEC_EACH (v, &s->volumes) {
+                AUTO_JSON *args = NULL, *answer = NULL;
+                char home[STORAGE_ID_MAX];
+
+                if (v->action != ACTION_MOVE || !v->target || v->returned)
+                        continue;
+                get_storage(v->volid, home);
+                args = TEXTS("from", v->target, "storage", home);
+                if (ask_work(j, s->node, WORK_RETURN, args, &answer, err) >= 0 && json_get_string(answer, "reason"))
+                        return error_set(err, -EBUSY, "can't move volume '%s': %s; %s", v->target,
+                                         json_get_string(answer, "reason"), json_get_string(answer, "remedy") ?: "");
+        }
         return job_check_stop(j, err);
 }
 

@@ -107,9 +107,23 @@ class Plan(SeparateTest):
         self.assertFalse(os.path.exists("/dev/watchdog99"))
         with self.file("storage.cfg", "\nnfs: filer\n\tserver 10.77.0.1\n\texport /vm\n\tpath /mnt/pve/filer\n\tdisable\n"):
             with self.file("cluster.cfg", "watchdog: /dev/watchdog99\nfencing: auto\n"):
-                self.blocks("AUTOMATIC_FENCING", "n3")
-            wait_until(lambda: not self.plan()["blockers"], "fencing is manual again", 60, 0.2)
+                wait_until(lambda: "FENCING_IS_ON" in str(self.plan()["warnings"]), "fencing is automatic", 60, 0.2)
+                for phase in "prepare", "move":
+                    self.separate(phase)
+                self.refuses("detach", "automatic fencing would reset node 'n3'")
+                self.seen.add("AUTOMATIC_FENCING")
+                self.abort_under_a_guest_with_snapshots()
+            wait_until(lambda: "FENCING_IS_ON" not in str(self.plan()["warnings"]), "fencing is manual again", 60, 0.2)
             self.assertIn("NOT_VERIFIED", [w["code"] for w in self.plan()["warnings"]])
+
+    def abort_under_a_guest_with_snapshots(self):
+        d = self.node.d
+        d.pvesm("snapshot", self.disk(101), "later")
+        guest = QemuGuest(self, d, 101, [d.path(self.disk(101))], more=("-S",))
+        self.refuses("abort", "stop the guest, or delete them")
+        self.assertEqual((d.volids("sh"), self.status()["next"]), ([self.volid], "detach"))
+        guest.kill()
+        self.separate("abort")
 
     def guests(self):
         with self.file(self.conf(101), "lock: backup\n"):
@@ -171,7 +185,10 @@ class Plan(SeparateTest):
         self.blocks("TARGET_SHARED", "other nodes", storage="sh")
         self.blocks("TARGET_SHARED", "overlaps with storage 'sh'", **dict(TARGET, path="/mnt/pve/sh/solo"))
         self.blocks("TARGET_CONTENT", "images", **TARGET, content="iso")
-        with tmpfs(str(self.node.path("mnt/pve/solo")), "512k"):
+        sparse = self.node.d.alloc("sh", 101, size="1T")
+        with tmpfs(str(self.node.path("mnt/pve/solo")), "4m"), self.file(self.conf(101), f"scsi1: {sparse}\n"):
+            self.assertEqual(self.plan()["blockers"], [])  # it is empty
+            qemu_write(self.node.d.path(sparse), 1, 0, 8 << 20, "raw")
             self.blocks("TARGET_FULL", "solo")
 
     def other_work(self):
