@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The blocklist covers the whole Ceph cluster. If the node keeps another pool there, the storage's user is limited to
- * the addresses of the other nodes instead: each grant of its OSD caps is repeated with "network ADDRESS/32". A new key
- * would not do, because the guests of the other nodes still run with the old one. Sessions that are open keep their
- * caps, so this only suits a node that has closed its images.
+ * the addresses of the other nodes instead: each grant for this storage's pools is repeated with "network ADDRESS/32".
+ * A new key would not do, because the guests of the other nodes still run with the old one. Sessions that are open keep
+ * their caps, so this only suits a node that has closed its images.
  */
 #include "rbd/fencing.h"
 
@@ -14,8 +14,26 @@
 
 #define NETWORK " network "
 
-/* The distinct grants without their networks. -EINVAL: one has a network that is not a single address. */
-static int split_grants(const char *caps, StrList *ret)
+/* Ceph accepts both "pool=NAME" and "pool NAME". A grant for all pools or namespaces also serves others. */
+static bool is_for_storage(const RbdStore *s, const char *grant)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        const char *pool = "", *space = "";
+
+        (void) strlist_split(&words, grant, " =");
+        for (size_t i = 0; i + 1 < words.n; i++)
+                if (str_eq(words.items[i], "pool"))
+                        pool = words.items[++i];
+                else if (str_eq(words.items[i], "namespace"))
+                        space = words.items[++i];
+        return (str_eq(pool, s->pool) || str_eq(pool, s->data_pool)) && str_eq(space, s->namespace ?: "");
+}
+
+/*
+ * The storage's distinct grants without their networks, and all others as they are. -EINVAL: one of the former has a
+ * network that is not a single address.
+ */
+static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBuf *others)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
         int r = strlist_split(&all, caps, ",;");
@@ -23,6 +41,10 @@ static int split_grants(const char *caps, StrList *ret)
         for (size_t i = 0; r >= 0 && i < all.n; i++) {
                 char *grant = all.items[i] + strspn(all.items[i], " "), *network = strstr(grant, NETWORK);
 
+                if (!is_for_storage(s, grant)) {
+                        strbuf_addf(others, "%s%s", others->len ? ", " : "", grant);
+                        continue;
+                }
                 if (network && !str_ends_with(network, strchr(network, ':') ? "/128" : "/32"))
                         return -EINVAL;
                 if (network)
@@ -59,7 +81,7 @@ static int set_caps(CephCluster *admin, const char *entity, json_object *caps, c
         return ceph_mon_object(admin, command, NULL, err);
 }
 
-static int limit_user(CephCluster *admin, const char *user, const StrList *addresses, STORAGED_ERR)
+static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addresses, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList grants = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf wanted = STRBUF_INIT;
@@ -69,7 +91,7 @@ static int limit_user(CephCluster *admin, const char *user, const StrList *addre
         const char *osd;
         int r;
 
-        (void) snprintf(entity, sizeof(entity), "client.%s", user);
+        (void) snprintf(entity, sizeof(entity), "client.%s", s->cluster.user);
         CEPH_WATCH(&admin->watch, CEPH_LONG_MS, "change the caps of %s", entity);
         r = ceph_cluster_connect(admin, err);
         if (r >= 0)
@@ -78,7 +100,7 @@ static int limit_user(CephCluster *admin, const char *user, const StrList *addre
                 return r;
         caps = json_get(ceph_json_find(found, "entity", entity), "caps");
         osd = json_get_string(caps, "osd");
-        if (!osd || strpbrk(osd, "\"'") || split_grants(osd, &grants) < 0 || grants.n == 0)
+        if (!osd || strpbrk(osd, "\"'") || split_grants(s, osd, &grants, &wanted) < 0 || grants.n == 0)
                 return error_set(err, -EOPNOTSUPP,
                                  "can't limit the OSD caps '%.400s' of %s: change them with `ceph auth caps`",
                                  osd ? osd : "", entity);
@@ -110,7 +132,7 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
         if (r >= 0)
                 r = ceph_fence_find_admin(&s->cluster, &admin, err);
         if (r >= 0)
-                r = limit_user(&admin, s->cluster.user, &addresses, err);
+                r = limit_user(&admin, s, &addresses, err);
         return r < 0 || is_undo ? r
                                 : fencing_answer(f, true, "Ceph caps", "client.%s reaches the OSDs only from %s",
                                                  s->cluster.user, fencing_get(f, "other-addresses"));

@@ -78,6 +78,9 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
                 return r == -ECANCELED ? r : note_doubt(t, node, "write", err->text, err);
         if (is_owner && proof.can_read && is_read_enough(j, t))
                 return note(t, node, "read", "the storage is read-only", true, NULL, err);
+        if (!is_owner && proof.can_read && !proof.is_read_only) /* as with root_squash */
+                return note(t, node, proof.method, "only root was refused, and QEMU's user may still write", false,
+                            NULL, err);
         return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
 }
 

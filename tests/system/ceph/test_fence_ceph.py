@@ -93,7 +93,7 @@ class Pool(Base):
         self.assertEqual(self.n1.get("/cluster/fence")["nodes"][1]["state"], "unfenced")
 
     def test_user_with_profile_rbd(self):
-        caps = {"mon": "profile rbd", "osd": "profile rbd pool=rbd"}
+        caps = {"mon": "profile rbd", "osd": "profile rbd pool=site, profile rbd pool=rbd"}
         self.add_rbd("own", pool="rbd", nodes="n1")
         self.add_rbd(pool="rbd", username="kube", keyring=self.new_key("kube", **caps))
         self.wait_recorded()
@@ -103,6 +103,7 @@ class Pool(Base):
         for _ in range(2):
             self.assertEqual(self.step(self.n1, "fence", **params)["method"], "Ceph caps")
         self.assertEqual((self.trial(self.n1), self.trial(self.n2), self.trial(self.n2, "own")), ("accepted", "permission denied", "accepted"))
+        self.assertIn("pool=site, ", self.mon("auth get", entity="client.kube")[0]["caps"]["osd"])
         self.step(self.n1, "unfence", last="1", **params)
         self.assertEqual(self.mon("auth get", entity="client.kube")[0]["caps"], caps)
         self.n1.pvesm("remove", "own")  # its key could unfence
