@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "access/access.h"
 #include "base/cluster-id.h"
 #include "base/fault.h"
 #include "cluster/membership.h"
@@ -119,30 +120,67 @@ static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
                                        : job_member_write(j, FILE_SSH_KEYS, kept.data ?: "", kept.len, 0600, NULL, err);
 }
 
+static int drop_rights(Job *j, UserConfig *u, void *files, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        VEC_EACH (file, (StrList *) files) {
+                char path[ACL_PATH_MAX];
+
+                if (!str_ends_with(*file, ".conf"))
+                        continue;
+                (void) snprintf(path, sizeof(path), "/vms/%.*s", (int) (strlen(*file) - strlen(".conf")), *file);
+                users_remove_acls(u, path, NULL, NULL);
+                for (size_t i = 0; i < u->pools.n; i++)
+                        (void) members_set(&((Pool *) u->pools.items[i])->guests, path + strlen("/vms/"), false);
+        }
+        return 0;
+}
+
+/* This side will hand out their VMIDs again. */
+static int forget_guests(Job *j, const char *node, const char *kind, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "/etc/pve/nodes/%s/%s", node, kind) < 0 ? error_oom(err)
+                                                                         : job_member_list(j, dir, &files, err);
+
+        return r < 0 || files.n == 0 ? r : job_edit_users(j, drop_rights, &files, err);
+}
+
 static int forget_node(Job *j, const char *node, struct storaged_error *err)
 {
-        int r = drop_ssh_key(j, node, err);
+        int r = drop_ssh_key(j, node, err) ?: forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err);
 
         if (r >= 0)
                 r = remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
-static int list_marks(Core *c, void *names, struct storaged_error *err)
+typedef struct Listing {
+        enum record_kind kind;
+        StrList *names;
+} Listing;
+
+static int list_names(Core *c, void *listing, struct storaged_error *err)
 {
-        return record_list_names(&c->paths, RECORD_MARK, names, err);
+        const Listing *l = listing;
+
+        return record_list_names(&c->paths, l->kind, l->names, err);
 }
 
-/* Leases, and the marks of moves: they would apply to a new storage with that name. */
-static int drop_records_of(Job *j, const char *storage, struct storaged_error *err)
+/* They would apply to a new storage with that name. */
+static int drop_records_of(Job *j, enum record_kind kind, const char *storage, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
-        int r = job_aside(j, list_marks, &marks, err);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < marks.n; i++)
-                if (str_skip(str_skip(marks.items[i], storage) ?: "", "%3A"))
-                        r = remove_records(j, RECORD_MARK, marks.items[i], err);
-        return r < 0 ? r : remove_records(j, RECORD_LEASE, storage, err);
+        if (!(record_kinds[kind].flags & RECORD_BY_VOLUME))
+                return remove_records(j, kind, storage, err);
+        r = job_aside(j, list_names, &(Listing) { kind, &names }, err);
+        VEC_EACH (name, &names)
+                if (r >= 0 && str_skip(str_skip(*name, storage) ?: "", "%3A"))
+                        r = remove_records(j, kind, *name, err);
+        return r;
 }
 
 /* A storage that is restricted to the node leaves with it; any other shared one stays. */
@@ -161,8 +199,10 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
                     (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
                         return error_oom(err);
         }
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = drop_records_of(j, names.items[i], err);
+        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].place == RECORD_IN_CLUSTER && (record_kinds[kind].flags & RECORD_WITH_STORAGE))
+                        VEC_EACH (name, &names)
+                                r = r < 0 ? r : drop_records_of(j, kind, *name, err);
         return r;
 }
 

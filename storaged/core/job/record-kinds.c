@@ -49,12 +49,13 @@ static bool is_fenced(json_object *file)
 }
 
 /* What the kinds in the cluster directory share with their counterparts on the node. */
-#define LEASE                                                      \
-        .flags = RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
+#define LEASE                                                                            \
+        .flags = RECORD_WITH_STORAGE | RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
         .remedy = "make sure that no node uses the volume, then remove it"
-#define MARK                                                                                                   \
-        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
-        .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
+#define MARK                                                                                               \
+        .flags = RECORD_WITH_STORAGE | RECORD_NEWLINE | RECORD_BY_VOLUME,                                  \
+        .required = KEYS("volume", "state", "from", "node", "id"), .damage = "the mark {path} is damaged", \
+        .remedy = "remove it if its volume is the live copy"
 #define SEPARATION                                                        \
         .version = 1, .required = KEYS("node", "storage"),                \
         .damage = "the journal {path} is damaged, or of a newer release", \
@@ -72,15 +73,15 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                             .remedy = "make sure that only one node uses the volume, then remove it",
                             WORK("migration", work_of_ticket) },
         [RECORD_SHARED_DISK] = { .path = OURS "shared-disks/*.json",
-                                 .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
+                                 .flags = RECORD_WITH_STORAGE | RECORD_NEWLINE | RECORD_BY_VOLUME,
                                  .restore = RESTORE_WITH_STORAGE,
                                  .remedy = "share the volume again; it still counts as a shared disk" },
         [RECORD_HOLD] = { .path = OURS "holds/*.json",
                           .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY,
                           .required = KEYS("volume", "node", "kind", "operation") },
-        [RECORD_TWINS] = { .path = OURS "twins.json", .flags = RECORD_NEWLINE | RECORD_DISPOSABLE },
+        [RECORD_TWINS] = { .path = OURS "twins.json", .flags = RECORD_BOTH_SIDES | RECORD_NEWLINE | RECORD_DISPOSABLE },
         [RECORD_MANAGED] = { .path = OURS "managed/*",
-                             .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+                             .flags = RECORD_WITH_STORAGE | RECORD_OPAQUE | RECORD_ANY_NAME,
                              .restore = RESTORE_WITH_STORAGE },
         [RECORD_LOAN] = { .place = RECORD_ON_NODE,
                           .path = "loans/*.json",
@@ -139,10 +140,10 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                            .remedy = "run 'pvesm undrain {name}' and drain it again",
                            WORK("drain", work_of_drain) },
         [RECORD_CHANGE] = { .path = OURS "changes/*",
-                            .flags = RECORD_DISPOSABLE | RECORD_ANY_NAME,
+                            .flags = RECORD_WITH_STORAGE | RECORD_DISPOSABLE | RECORD_ANY_NAME,
                             .restore = RESTORE_WITH_STORAGE },
         [RECORD_POLICY] = { .path = OURS "resume.json",
-                            .flags = RECORD_NEWLINE,
+                            .flags = RECORD_BOTH_SIDES | RECORD_NEWLINE,
                             .restore = RESTORE_ALWAYS,
                             .damage = "can't read {path}: it is damaged",
                             .remedy = "remove it, then set the policy again",
@@ -165,18 +166,20 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                  .remedy = "see {path}, remove it, and remove the LUN again",
                                  WORK("lun-removal", work_of_lun_removal) },
         [RECORD_HOST_IDS] = { .path = OURS "host-ids",
-                              .flags = RECORD_NEWLINE,
+                              .flags = RECORD_BOTH_SIDES | RECORD_NEWLINE,
                               .restore = RESTORE_MISSING,
                               .remedy = "write it again with each node's host_id of lvmlocal.conf: {\"n1\":1}",
                               .lock = "storaged-vgs" },
-        [RECORD_VG] = { .path = OURS "vgs/*.json", .flags = RECORD_OPAQUE, .restore = RESTORE_WITH_STORAGE },
+        [RECORD_VG] = { .path = OURS "vgs/*.json",
+                        .flags = RECORD_WITH_STORAGE | RECORD_OPAQUE,
+                        .restore = RESTORE_WITH_STORAGE },
         [RECORD_LOCAL_VG] = { .place = RECORD_ON_NODE, .path = "vgs/*.json", .flags = RECORD_OPAQUE },
         [RECORD_FORMER_VG] = { .place = RECORD_ON_NODE, .path = "former-vgs/*.json", .flags = RECORD_OPAQUE },
         [RECORD_MULTIPATH_APPLIED] = { .place = RECORD_ON_NODE, .path = "multipath-applied", .flags = RECORD_OPAQUE },
         [RECORD_MULTIPATH_WWIDS] = { .place = RECORD_ON_NODE, .path = "multipath-wwids", .flags = RECORD_OPAQUE },
         [RECORD_LVM_DEVICES] = { .place = RECORD_ON_NODE, .path = "lvm-devices", .flags = RECORD_OPAQUE },
         [RECORD_NEW_POOL] = { .path = "priv/ceph/*.creating",
-                              .flags = RECORD_OPAQUE,
+                              .flags = RECORD_BOTH_SIDES | RECORD_OPAQUE,
                               WORK("pool-creation", work_of_new_pool) },
 
         /* --- separations and fencing */
@@ -249,18 +252,18 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                    .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY,
                                    .restore = RESTORE_MISSING,
                                    .lock = "storaged-renewal" },
-        [RECORD_CLUSTER_ID] = { .path = OURS "cluster.id", .flags = RECORD_OPAQUE },
-        [RECORD_AUTHORITY] = { .path = OURS "ca.*", .flags = RECORD_OPAQUE },
+        [RECORD_CLUSTER_ID] = { .path = OURS "cluster.id", .flags = RECORD_RENEWED | RECORD_OPAQUE },
+        [RECORD_AUTHORITY] = { .path = OURS "ca.*", .flags = RECORD_RENEWED | RECORD_OPAQUE },
         [RECORD_NODE_CERT] = { .path = OURS "nodes/*", .flags = RECORD_OPAQUE | RECORD_CLUSTER_ONLY },
         [RECORD_NODE_KEY] = { .place = RECORD_ON_NODE, .path = "node.key", .flags = RECORD_OPAQUE },
         [RECORD_HTTPS] = { .place = RECORD_ON_NODE, .path = "https/*", .flags = RECORD_OPAQUE },
-        [RECORD_HTTPS_FINGERPRINT] = { .path = OURS "https-*.sha256", .flags = RECORD_OPAQUE },
-        [RECORD_TICKET_KEYS] = { .path = OURS "ticket.keys", .flags = RECORD_OPAQUE },
-        [RECORD_SESSIONS] = { .path = OURS "sessions", .flags = RECORD_OPAQUE },
+        [RECORD_HTTPS_FINGERPRINT] = { .path = OURS "https-*.sha256", .flags = RECORD_RENEWED | RECORD_OPAQUE },
+        [RECORD_TICKET_KEYS] = { .path = OURS "ticket.keys", .flags = RECORD_RENEWED | RECORD_OPAQUE },
+        [RECORD_SESSIONS] = { .path = OURS "sessions", .flags = RECORD_BOTH_SIDES | RECORD_OPAQUE },
 
         /* --- monitoring, tasks and locks */
         [RECORD_NOTIFICATIONS] = { .path = OURS "notifications.cfg",
-                                   .flags = RECORD_OPAQUE,
+                                   .flags = RECORD_BOTH_SIDES | RECORD_OPAQUE,
                                    .restore = RESTORE_ALWAYS,
                                    .lock = "storaged-notifications" },
         [RECORD_ALARMS] = { .path = OURS "alarms.json",
@@ -273,6 +276,6 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_ABANDONED] = { .place = RECORD_IN_RUN, .path = "abandoned-workers", .flags = RECORD_OPAQUE },
         [RECORD_TASK] = { .place = RECORD_ON_NODE, .path = "tasks/*", .flags = RECORD_OPAQUE | RECORD_NESTED },
         [RECORD_TASK_RESULTS] = { .place = RECORD_IN_RUN, .path = "task-results.json", .flags = RECORD_OPAQUE },
-        [RECORD_LOCK] = { .path = "priv/lock/*", .flags = RECORD_OPAQUE | RECORD_ANY_NAME },
+        [RECORD_LOCK] = { .path = "priv/lock/*", .flags = RECORD_RENEWED | RECORD_OPAQUE | RECORD_ANY_NAME },
         [RECORD_OWN_LOCK] = { .place = RECORD_ON_NODE, .path = "locks/*", .flags = RECORD_OPAQUE | RECORD_ANY_NAME },
 };

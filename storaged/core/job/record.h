@@ -117,7 +117,16 @@ enum {
         RECORD_ANY_NAME = 1 << 4,     /* a name may look like a temporary file, so those are listed, too */
         RECORD_DISPOSABLE = 1 << 5,   /* a damaged one counts as missing: nothing depends on it, or it is rewritten */
         RECORD_HAS_MESSAGES = 1 << 6, /* earlier releases may have cut a message in it inside a character */
-        RECORD_CLUSTER_ONLY = 1 << 7, /* a node that is separated drops them, with their directory */
+
+        /*
+         * What a separation does; each kind in the cluster directory has one of these. A node that joins gets the
+         * cluster's records there, and keeps those in its own directories.
+         */
+        RECORD_CLUSTER_ONLY = 1 << 7, /* the node drops them, with their directory */
+        RECORD_WITH_STORAGE =
+                1 << 8,             /* named after a storage or its volume: only the side with that storage keeps it */
+        RECORD_BOTH_SIDES = 1 << 9, /* each side keeps its copy */
+        RECORD_RENEWED = 1 << 10,   /* an identity, key or lock: core/isolate replaces it */
 };
 
 struct Work;

@@ -192,7 +192,8 @@ int job_renewal_run(Job *j, struct storaged_error *err)
                 return error_set(err, r, "%s", why.text);
         if (r < 0)
                 job_log(j, "warning: %s. storaged keeps trying; see pvesm doctor", why.text);
-        job_log(j, "the removed node has copies of API tokens, password hashes and storage secrets: change them if you "
+        job_log(j, "the removed node has copies of API tokens, password hashes, and the secrets of storages, realms, "
+                   "notification targets and fence devices: change them if you "
                    "do not trust it");
         return r < 0 ? RENEWAL_E_PENDING : 0;
 }

@@ -142,6 +142,10 @@ static void each_kind_is_told_from_all_others(void **state)
                 assert_int_equal(record_find_kind(k->place, k->path), kind);
                 assert_true(!k->work == !k->describe);
                 assert_true(k->restore == RESTORE_NEVER || (!k->work && k->place == RECORD_IN_CLUSTER));
+                if (k->place == RECORD_IN_CLUSTER &&
+                    __builtin_popcount(k->flags & (RECORD_CLUSTER_ONLY | RECORD_WITH_STORAGE | RECORD_BOTH_SIDES |
+                                                   RECORD_RENEWED)) != 1)
+                        fail_msg("%s must say what a separation does with it", k->path);
                 if (!(k->flags & RECORD_CLUSTER_ONLY) || !strchr(k->path, '*'))
                         continue;
                 /* A separation removes the whole directory. */
