@@ -38,3 +38,11 @@ int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err);
 /* Drops the node's directory and the leases of its storages. */
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err);
+
+/* --- on Proxmox VE, the steps above change neither corosync.conf nor a service */
+
+/* What the administrator has to run instead. */
+void isolate_log_pve_steps(const Job *j, const char *node);
+/* Each fails unless that is complete on its side. */
+int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *err);
+int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err);

@@ -145,8 +145,11 @@ static int prepare(Job *j, const char *node, struct storaged_error *err)
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = services_check(c, err);
+        int r;
 
+        if (services_belong_to_pve(c))
+                return job_isolate_check_pve_node(j, node, err);
+        r = services_check(c, err);
         if (r >= 0 && !member_file_exists(c, FILE_KEPT_CONF)) {
                 if (!membership_is_cluster(c->members))
                         return 0;

@@ -34,7 +34,7 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        AUTO(freep) char *path = member_path(c, FILE_ARCHIVE), *name = NULL, *conf = NULL;
+        AUTO(freep) char *path = member_path(c, FILE_ARCHIVE), *name = NULL, *members = NULL;
         const char *argv[] = { "tar",
                                "-czf",
                                path,
@@ -50,7 +50,7 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
 
         if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
                 return error_oom(err);
-        r = job_member_read(j, FILE_SHARED_CONF, &conf, NULL, err); /* it is mounted */
+        r = job_member_read(j, "/etc/pve/.members", &members, NULL, err); /* it is mounted */
         if (r >= 0)
                 r = job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err); /* tar keeps the mode */
         if (r >= 0)

@@ -58,7 +58,7 @@ int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         const Core *c = job_get_core(j);
-        int r = services_check(c, err);
+        int r = services_belong_to_pve(c) ? 0 : services_check(c, err);
 
         if (r >= 0)
                 r = job_conf_read(j, &conf, err);
@@ -142,8 +142,11 @@ int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *
 int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL;
-        int r = remember(j, node, "vote", &before, err);
+        int r;
 
+        if (services_belong_to_pve(job_get_core(j)))
+                return job_lockspaces_check_left(j, node, err);
+        r = remember(j, node, "vote", &before, err);
         /* A node that misses this change would still count its own vote. */
         if (r >= 0)
                 r = conf_check_online(job_get_core(j), before, err);
@@ -221,8 +224,11 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
 int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_retry(j, WAIT_S, check_gone, (void *) node, err);
+        int r;
 
+        if (services_belong_to_pve(job_get_core(j)))
+                return job_isolate_check_pve_cluster(j, node, err);
+        r = job_retry(j, WAIT_S, check_gone, (void *) node, err);
         if (r >= 0)
                 r = job_conf_read(j, &conf, err);
         if (r >= 0 && coroconf_find_node(conf, node))

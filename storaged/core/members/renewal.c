@@ -22,6 +22,7 @@
 #include "core/members/node-key.h"
 #include "core/members/ring-key.h"
 #include "core/members/runtime.h"
+#include "core/members/services.h"
 #include "core/nodes/removed.h"
 
 #define PAUSE_USEC (3 * USEC_PER_SEC)
@@ -50,7 +51,7 @@ static int renew_authority(Job *j, void *rotation, struct storaged_error *err)
 static int renew_ring_key(Job *j, void *rotation, struct storaged_error *err)
 {
         (void) rotation;
-        return job_ring_key_renew(j, err);
+        return services_belong_to_pve(job_get_core(j)) ? RING_KEY_E_NONE : job_ring_key_renew(j, err);
 }
 
 static int renew_node_keys(Job *j, void *rotation, struct storaged_error *err)
@@ -85,7 +86,10 @@ static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *e
 
         if (r < 0)
                 return error_set(err, r, "can't replace %s yet: %s", title, why.text);
-        if (r == RING_KEY_E_NONE) {
+        if (r == RING_KEY_E_NONE && services_belong_to_pve(job_get_core(j))) {
+                job_log(j, "warning: the removed node knows Proxmox VE's keys: replace " FILE_AUTHKEY
+                           ", and authkey.key and pve-root-ca.key in /etc/pve/priv");
+        } else if (r == RING_KEY_E_NONE) {
                 job_log(j, "warning: Corosync uses no key file, so none was replaced: see secauth in corosync.conf(5)");
         } else {
                 job_log(j, "replaced %s", title);

@@ -13,9 +13,14 @@
 #define CONTROL "/etc/storaged/service-control"
 #define TIMEOUT_S 200 /* longer than systemd's own limits */
 
+bool services_belong_to_pve(const Core *c)
+{
+        return member_file_exists(c, "/usr/bin/pmxcfs");
+}
+
 int services_check_not_pve(const Core *c, struct storaged_error *err)
 {
-        if (member_file_exists(c, "/usr/bin/pmxcfs"))
+        if (services_belong_to_pve(c))
                 return error_set(err, -EOPNOTSUPP, "Proxmox VE manages the cluster of node '%s': use its pvecm",
                                  c->node);
         return 0;

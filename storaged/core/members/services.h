@@ -14,6 +14,8 @@
 int services_check_not_pve(const Core *c, struct storaged_error *err);
 /* -EOPNOTSUPP if storaged can't control the services here, or must leave them to Proxmox VE. */
 int services_check(const Core *c, struct storaged_error *err);
+/* Whether Proxmox VE manages Corosync and the cluster file system. */
+bool services_belong_to_pve(const Core *c);
 /*
  * verb: start, stop, enable, disable, mask or unmask. All are idempotent and return when they are done. Starting
  * clusterfs also starts Corosync, unless that is masked.

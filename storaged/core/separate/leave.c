@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/isolate/isolate.h"
+#include "core/members/services.h"
 #include "core/separate/parts.h"
 
 #define LEAVE_WAIT_USEC (180 * USEC_PER_SEC)
@@ -19,6 +20,15 @@ static bool is_online(const Job *j, const char *node)
         return m && m->is_online;
 }
 
+/* The node must have the journal, or it could not finish its side. */
+static int hand_over(Job *j, Separation *s, struct storaged_error *err)
+{
+        int r = membership_find(job_get_core(j)->members, s->node) ? journal_send(j, s, WORK_LEAVE, err) : 0;
+
+        s->awaits_administrator = true;
+        return r < 0 ? r : separation_found(s, "node %s is ready for Proxmox VE's steps", s->node);
+}
+
 int leave_order(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
@@ -26,6 +36,8 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
         uint64_t end = now_usec() + LEAVE_WAIT_USEC;
         bool is_told = false;
 
+        if (services_belong_to_pve(job_get_core(j)))
+                return hand_over(j, s, err);
         while (is_online(j, s->node) || !membership_is_quorate(job_get_core(j)->members)) {
                 int r;
 
@@ -101,6 +113,8 @@ static int resume(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (r < 0 && r != -ENOENT)
                 log_warning("%s", err->text);
+        if (services_belong_to_pve(job_get_core(j)) && s.steps[STEP_LOCAL].state != STEP_DONE)
+                return 0;
         if (r >= 0 && separation_is_committed(&s) && s.state != SEPARATION_DONE)
                 separate_leave(job_get_core(j), on_begun, NULL);
         return 0;
@@ -133,7 +147,8 @@ bool rejoin_is_possible(const Core *c)
 {
         AUTO(separation_deinit) Separation s = { 0 };
 
-        return journal_load_copy(c, &s, NULL) >= 0 && s.steps[STEP_LOCAL].state != STEP_PENDING &&
+        return journal_load_copy(c, &s, NULL) >= 0 &&
+               s.steps[services_belong_to_pve(c) ? STEP_LEAVE : STEP_LOCAL].state != STEP_PENDING &&
                s.steps[STEP_NODE_TREE].state == STEP_PENDING;
 }
 
@@ -154,7 +169,8 @@ static int rejoin(Job *j, struct storaged_error *err)
         if (r < 0)
                 return r;
         separation_withdraw_commit(&s);
-        job_log(j, "Node %s is back, without a vote. To undo the rest: pvesm separate abort %s", s.node, s.node);
+        job_log(j, "Node %s is back%s. To undo the rest: pvesm separate abort %s", s.node,
+                services_belong_to_pve(job_get_core(j)) ? "" : ", without a vote", s.node);
         s.has_rejoined = true;
         return journal_store_copy(j, &s, err);
 }

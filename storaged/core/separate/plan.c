@@ -112,7 +112,7 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
 int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         (void) args, (void) ret;
-        return services_check(job_get_core(j), err);
+        return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
 }
 
 static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
@@ -163,8 +163,12 @@ static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
         v.before = json_get_int(cluster, "expected_votes", v.after + 1);
         v.quorum = v.after / 2 + 1;
         v.spare = v.after - v.quorum;
-        if (v.has_device)
+        if (v.has_device && services_belong_to_pve(c)) {
+                finding_add(plan, FINDING_NODE_NOT_READY, "the cluster has a quorum device");
+                finding_set_remedy(plan, "run pvecm qdevice remove");
+        } else if (v.has_device) {
                 finding_add(plan, FINDING_QDEVICE, "the quorum device will be removed");
+        }
         if (v.after == 2)
                 finding_add(plan, FINDING_NO_SPARE_VOTE, "2 votes remain, and both are needed");
         plan->votes = v;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cluster/membership.h"
+#include "core/isolate/isolate.h"
 #include "core/nodes/nodes.h"
 #include "core/separate/parts.h"
 
@@ -70,6 +71,8 @@ static void log_next(const Job *j, const Separation *s)
 
         if (s->phase == SEPARATE_ABORT)
                 job_log(j, "The separation of node %s is undone.", s->node);
+        else if (s->awaits_administrator)
+                isolate_log_pve_steps(j, s->node);
         else if (next < STEP_MAX)
                 job_log(j, "Next: pvesm separate %s %s", separate_phases[separate_step_get_phase(next)], s->node);
         else

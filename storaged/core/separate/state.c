@@ -29,7 +29,7 @@ bool separation_is_committed(const Separation *s)
 
 bool separation_wants_step(const Separation *s, enum separate_step step)
 {
-        if (separate_step_get_phase(step) != s->phase || !is_of_this_side(s, step))
+        if (separate_step_get_phase(step) != s->phase || !is_of_this_side(s, step) || s->awaits_administrator)
                 return false;
         return s->steps[step].state != STEP_DONE ||
                ((separate_step_get(step)->flags & STEP_REPEATED) && !separation_is_committed(s));

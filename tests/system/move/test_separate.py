@@ -310,6 +310,51 @@ class Story(SeparateTest):
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
+class ProxmoxVe(SeparateTest):
+    """clusterfs stands for pmxcfs, and the test takes the administrator's steps."""
+
+    def leave_by_hand(self):
+        n, local = self.node, self.node.path("var/lib/storaged/clusterfs/local")
+        for verb, name in ("mask", "corosync"), ("stop", "clusterfs"), ("stop", "corosync"):
+            n.service(verb, name)
+        local.touch()
+        n.service("start", "clusterfs")
+        for path in f"{n.pve}/corosync.conf", n.conf:
+            os.unlink(path)
+        n.service("stop", "clusterfs")
+        local.unlink()
+        n.service("start", "clusterfs")
+
+    def test_its_steps_are_printed_and_checked(self):
+        self.begin()
+        self.add_guest(101)
+        self.first.d.pvesm("user", "add", "ann@pve")
+        for vmid in 101, 102:
+            self.first.d.pvesm("acl", "add", f"/vms/{vmid}", "--users", "ann@pve", "--roles", "PVEVMAdmin")
+        for n in self.nodes:
+            run("install", "-D", "/dev/null", n.path("usr/bin/pmxcfs"))
+        conf = pathlib.Path(self.first.pve, "corosync.conf")
+        before = conf.read_text()
+        for phase in "prepare", "move", "detach":
+            self.separate(phase)
+        self.revoke()
+        self.separate("verify")
+        self.assertRegex(self.separate("isolate").out, r"(?s)On node n3.*pmxcfs -l.*on node n1.*pvecm delnode n3")
+        for side in self.first, self.node:
+            self.refuses("isolate", "according to /etc/pve/corosync.conf", on=side)
+        self.assertEqual((conf.read_text(), len(self.first.d.volids("sh"))), (before, 1))
+        self.leave_by_hand()
+        self.refuses("isolate", "according to /etc/corosync/authkey", on=self.node)
+        os.unlink(self.node.authkey)
+        self.separate("isolate", on=self.node)
+        conf.write_text(re.sub(r"node {[^}]*name: n3[^}]*}", "", before).replace("config_version: ", "config_version: 1"))
+        wait_until(lambda: all(len(n.d.get("/nodes")) == 2 for n in self.rest), "n3 is no member", 60, 0.1)
+        self.assertRegex(self.separate("isolate").out, r"(?s)replaced the certificate authority.*pve-root-ca.key")
+        self.check_separated()
+        self.assertEqual([row["path"] for row in self.first.d.get("/access/acl")], ["/vms/102"])
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
 class Snippets(SeparateTest):
     n_nodes = 2
 

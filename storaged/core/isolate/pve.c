@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* On Proxmox VE, the administrator changes the cluster with its tools. We print those steps, and check their result. */
+#include "cluster/membership.h"
+#include "core/isolate/isolate.h"
+#include "core/isolate/tree.h"
+#include "core/job/record.h"
+#include "core/members/conf.h"
+#include "core/members/files.h"
+
+/* HA stays stopped until the other nodes' guests are gone from this side, or it would start them here. */
+static void log_steps_of_node(const Job *j, const char *node)
+{
+        job_log(j, "On node %s, run:", node);
+        job_log(j, "    systemctl stop pve-ha-lrm pve-ha-crm pve-cluster corosync");
+        job_log(j, "    systemd-run --unit pmxcfs-local --service-type forking pmxcfs -l");
+        job_log(j, "    rm -f " FILE_SHARED_CONF " " FILE_OWN_CONF " " FILE_AUTHKEY " /etc/pve/ha/resources.cfg");
+        job_log(j, "    systemctl stop pmxcfs-local");
+        job_log(j, "    systemctl start pve-cluster");
+        job_log(j, "    pvesm separate isolate %s --confirm %s && systemctl start pve-ha-crm pve-ha-lrm", node, node);
+}
+
+static void log_steps_of_cluster(const Job *j, const char *node)
+{
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+
+        (void) membership_get_members(c->members, &n);
+        job_log(j, "Then, on node %s:", c->node);
+        if (n == 2)
+                job_log(j, "    pvecm expected 1");
+        job_log(j, "    pvecm delnode %s", node);
+        job_log(j, "    pvesm separate isolate %s --confirm %s", node, node);
+}
+
+void isolate_log_pve_steps(const Job *j, const char *node)
+{
+        log_steps_of_node(j, node);
+        if (!str_eq(job_get_core(j)->node, node))
+                log_steps_of_cluster(j, node);
+}
+
+static int fail_incomplete(const Job *j, const char *node, const char *file, struct storaged_error *err)
+{
+        isolate_log_pve_steps(j, node);
+        return error_set(
+                err, -EBUSY,
+                "node '%s' has not left the cluster, according to %s: finish Proxmox VE's steps, which the log lists",
+                node, file);
+}
+
+int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *err)
+{
+        static const char *const files[] = { FILE_SHARED_CONF, FILE_OWN_CONF, FILE_AUTHKEY };
+
+        for (size_t i = 0; i < ELEMENTSOF(files); i++) {
+                AUTO(freep) char *text = NULL;
+                int r = job_member_read_optional(j, files[i], &text, err);
+
+                if (r < 0 || text)
+                        return r < 0 ? r : fail_incomplete(j, node, files[i], err);
+        }
+        return job_isolate_backup(j, node, err);
+}
+
+/* The node is not entered as removed: Proxmox VE may add it again without telling us. */
+int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        int r = job_conf_read(j, &conf, err);
+
+        if (r >= 0 && coroconf_find_node(conf, node))
+                return fail_incomplete(j, node, FILE_SHARED_CONF, err);
+        if (r >= 0)
+                r = job_isolate_backup(j, node, err);
+        return r < 0 ? r : job_record_write_text(j, RECORD_RENEWAL, NULL, "begin", NULL, err);
+}
