@@ -689,3 +689,20 @@ int run_help(Cli *c)
 {
         return help_run(c);
 }
+
+int run_find_guest(Cli *c)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        int r;
+
+        if (args_get(&c->args, "node"))
+                return 0;
+        strbuf_adds(&path, "/cluster/qemu/");
+        client_add_encoded(&path, args_get(&c->args, "guest"), "");
+        r = strbuf_error(&path) < 0 ? cli_oom() : cli_call(c, "GET", path.data, NULL, &answer);
+        if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
+                               verb_find_param(c->verb, "node")) < 0)
+                return cli_oom();
+        return r;
+}

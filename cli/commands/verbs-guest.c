@@ -2,6 +2,7 @@
 /* Guests and their disks. */
 #include "cli/follow.h"
 #include "cli/output.h"
+#include "cli/run.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
 #include "wire/json-rows.h"
@@ -97,7 +98,7 @@ static int run_migration_check(Cli *c)
         return r != 0 || json_get_bool(answer.data, "possible", false) ? r : CLI_FOUND;
 }
 
-static int run_task(Cli *c)
+static int run_guest_task(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
 
@@ -105,14 +106,14 @@ static int run_task(Cli *c)
 }
 
 /* Without --node, the check tells where the guest is. */
-static int run_migrate(Cli *c)
+static int run_guest_migrate(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
         AUTO(strbuf_deinit) StrBuf query = STRBUF_INIT;
         int r;
 
         if (args_get(&c->args, "node"))
-                return run_task(c);
+                return run_guest_task(c);
         strbuf_adds(&query, "guest=");
         client_add_encoded(&query, args_get(&c->args, "guest"), "");
         strbuf_adds(&query, "&target=");
@@ -121,7 +122,7 @@ static int run_migrate(Cli *c)
         if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
                                verb_find_param(c->verb, "node")) < 0)
                 return cli_oom();
-        return r ?: run_task(c);
+        return r ?: run_guest_task(c);
 }
 
 static void show_guest_snapshots(Cli *c, json_object *data)
@@ -133,28 +134,13 @@ static void show_guest_snapshots(Cli *c, json_object *data)
                                        json_get_string(row, "name") ?: "?");
 }
 
-static int find_node(Cli *c)
-{
-        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
-        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
-        int r;
-
-        strbuf_adds(&path, "/cluster/qemu/");
-        client_add_encoded(&path, args_get(&c->args, "guest"), "");
-        r = strbuf_error(&path) < 0 ? cli_oom() : cli_call(c, "GET", path.data, NULL, &answer);
-        if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
-                               verb_find_param(c->verb, "node")) < 0)
-                return cli_oom();
-        return r;
-}
-
 static int run_snapshot(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
-        int r = args_get(&c->args, "node") ? 0 : find_node(c);
+        int r = run_find_guest(c);
 
         if (r != 0 || !c->verb->show)
-                return r ?: run_task(c);
+                return r ?: run_guest_task(c);
         return cli_call_verb(c, &answer) ?: cli_show(c, answer.data);
 }
 
@@ -234,14 +220,14 @@ const Verb guest_verbs[] = {
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/migrate",
-          .run = run_migrate },
+          .run = run_guest_migrate },
         { .name = "guest migrate-all",
           .text = "Migrate the guests of a node to another one. Those that run are migrated live.",
           .params = migrate_all_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/migrateall",
-          .run = run_task },
+          .run = run_guest_task },
         { .name = "guest policy show",
           .text = "Show how guests are resumed after an I/O error.",
           .params = no_params,

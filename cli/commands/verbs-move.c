@@ -7,6 +7,8 @@
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
+static const Param local = { .flags = PARAM_LOCAL };
+
 static void print_line(const char *label, const char *text)
 {
         if (!text)
@@ -21,7 +23,9 @@ static void print_plan(json_object *row)
         json_object *snapshots = json_get(row, "snapshots");
         size_t n = json_count_rows(json_get(snapshots, "names"));
 
-        (void) printf("%s: %s\n", json_get_string(row, "storage"), json_get(row, "code") ? "no" : "yes");
+        output_text(stdout, json_get_string(row, "source") ?: json_get_string(row, "storage"));
+        (void) printf(": %s\n", json_get(row, "code") ? "no" : "yes");
+        print_line("guest", json_get_string(row, "guest"));
         print_line("reason", json_get_string(row, "reason"));
         print_line("remedy", json_get_string(row, "remedy"));
         if (json_get(row, "code"))
@@ -37,10 +41,9 @@ static void print_plan(json_object *row)
 
 static int run_dry(Cli *c)
 {
-        static const Param local = { .flags = PARAM_LOCAL };
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        bool is_possible = false;
+        size_t n_possible = 0;
         int r;
 
         if (args_get(&c->args, "with"))
@@ -54,17 +57,54 @@ static int run_dry(Cli *c)
         if (r != 0)
                 return r;
         for (size_t i = 0; i < json_count_rows(a.data); i++) {
-                is_possible |= json_get_bool(json_get_row(a.data, i), "possible", false);
+                n_possible += json_get_bool(json_get_row(a.data, i), "possible", false);
                 if (c->format == OUTPUT_TEXT)
                         print_plan(json_get_row(a.data, i));
         }
         r = cli_show(c, a.data);
-        return r != 0 || is_possible ? r : CLI_FOUND;
+        return r != 0 || n_possible >= (args_get(&c->args, "volume") ? 1 : json_count_rows(a.data)) ? r : CLI_FOUND;
 }
 
-static int run_move(Cli *c)
+static int run_either(Cli *c)
 {
         return args_get_bool(&c->args, "dry-run") ? run_dry(c) : run_task(c);
+}
+
+/* A volume id has a colon before any slash. */
+static int run_move(Cli *c)
+{
+        const char *source = args_get(&c->args, "volume");
+        AUTO(freep) char *cwd = getcwd(NULL, 0), *path = NULL;
+        const Verb *verb = c->verb;
+        Verb of_file = *verb;
+        int r;
+
+        if (source[strcspn(source, ":/")] == ':' || (!strchr(source, '/') && access(source, F_OK) < 0))
+                return run_either(c);
+        r = source[0] == '/' || !cwd ? str_printf(&path, "%s", source) : str_printf(&path, "%s/%s", cwd, source);
+        if (r < 0 || args_set(&c->args, "file", path, NULL) < 0)
+                return cli_oom();
+        VEC_EACH (arg, &c->args.list)
+                if (str_eq(arg->name, "volume"))
+                        arg->param = &local;
+        of_file.path = NODE "/move";
+        c->verb = &of_file;
+        r = run_either(c);
+        c->verb = verb;
+        return r;
+}
+
+/* With --all, the only word is the storage. */
+static int run_guest_move(Cli *c)
+{
+        if (!args_get_bool(&c->args, "all"))
+                return run_find_guest(c) ?: run_either(c);
+        if (args_get(&c->args, "target-storage"))
+                return cli_param_error(c, "all", "name only the storage");
+        VEC_EACH (arg, &c->args.list)
+                if (str_eq(arg->name, "guest"))
+                        arg->param = &local;
+        return args_set(&c->args, "target-storage", args_get(&c->args, "guest"), NULL) < 0 ? cli_oom() : run_either(c);
 }
 
 static void show_moves(Cli *c, json_object *data)
@@ -84,24 +124,47 @@ static void show_moves(Cli *c, json_object *data)
                 (void) cli_oom();
 }
 
+#define P_HOW                                                                                             \
+        { .name = "format",                                                                               \
+          .hint = "raw|qcow2|vmdk",                                                                       \
+          .complete = "raw qcow2 vmdk",                                                                   \
+          .text = "Default: the present format if the target has it, or one that keeps the snapshots." }, \
+                P_BWLIMIT,                                                                                \
+                { .name = "delete",                                                                       \
+                  .type = PARAM_BOOLEAN,                                                                  \
+                  .text = "Delete the old volume afterwards. Default: keep and mark it." },               \
+                { .name = "drop-snapshots",                                                               \
+                  .type = PARAM_BOOLEAN,                                                                  \
+                  .text = "Move the volume even if its snapshots can't go along." }
+#define P_DRY_RUN                \
+        { .name = "dry-run",     \
+          .type = PARAM_BOOLEAN, \
+          .flags = PARAM_LOCAL,  \
+          .text = "Only show whether and how it can move. The exit code is 1 if it can't." }
+
+static const Param guest_params[] = {
+        { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node. Leave it out with --all." },
+        { .name = "target-storage",
+          .flags = POS | PARAM_OPTIONAL,
+          .complete = "storage",
+          .text = "Storage to move to." },
+        { .name = "all", .type = PARAM_BOOLEAN, .text = "All guests of the node." },
+        P_HOW,
+        P_DRY_RUN,
+        P_NODE_END,
+};
+
 static const Param move_params[] = {
-        P_VOLUME,
+        { .name = "volume",
+          .flags = POS,
+          .complete = "volume",
+          .text = "Volume id, or the path of an image, a device or an OVA." },
         { .name = "target-storage",
           .flags = POS | PARAM_OPTIONAL,
           .complete = "storage",
           .text = "Storage to move to. Without it, a dry run checks all storages." },
-        { .name = "format",
-          .hint = "raw|qcow2|vmdk",
-          .complete = "raw qcow2 vmdk",
-          .text = "Default: the present format if the target has it, or one that keeps the snapshots." },
-        P_BWLIMIT,
-        { .name = "delete",
-          .type = PARAM_BOOLEAN,
-          .text = "Delete the old volume afterwards. Default: keep and mark it." },
-        { .name = "drop-snapshots",
-          .type = PARAM_BOOLEAN,
-          .text = "Move the volume even if its snapshots can't go along." },
-        { .name = "vmid", .type = PARAM_INTEGER, .text = "VMID for the new name of a whole LUN whose guest has none." },
+        P_HOW,
+        { .name = "vmid", .type = PARAM_INTEGER, .text = "VMID for the new name of a file, an upload or a whole LUN." },
         { .name = "verify",
           .type = PARAM_BOOLEAN,
           .text = "Read the copy of a stopped volume back and compare checksums. Default: 1." },
@@ -109,10 +172,7 @@ static const Param move_params[] = {
           .type = PARAM_LIST,
           .complete = "volume",
           .text = "More volumes. The disks of a running guest switch together." },
-        { .name = "dry-run",
-          .type = PARAM_BOOLEAN,
-          .flags = PARAM_LOCAL,
-          .text = "Only show whether and how it can move. The exit code is 1 if it can't." },
+        P_DRY_RUN,
         P_NODE_END,
 };
 
@@ -124,6 +184,13 @@ const Verb move_verbs[] = {
           .method = "POST",
           .path = STORAGE "/content/{volume}/move",
           .run = run_move },
+        { .name = "guest move",
+          .text = "Move all disks of a guest to a storage, also while it runs.",
+          .params = guest_params,
+          .flags = VERB_DATA | VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/move",
+          .run = run_guest_move },
         { .name = "move list",
           .text = "List unfinished moves and the old volumes that moves have kept.",
           .params = node_params,

@@ -275,6 +275,8 @@ bool volid_is_same(const char *a, const char *b)
 {
         size_t n = a ? strcspn(a, ":") : 0;
 
+        if (a && a[0] == '/') /* the source of a move that is no volume */
+                return str_eq(a, b);
         return a && b && a[n] && strncmp(a, b, n + 1) == 0 &&
                str_eq(volname_canonical(a + n + 1), volname_canonical(b + n + 1));
 }

@@ -22,11 +22,27 @@ static int permit_volume(const Request *r, const char *volid, struct storaged_er
         return n < 0 ? n : access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
 }
 
+static int read_file(const Request *r, StrList *ret, struct storaged_error *err)
+{
+        const char *file = request_get(r, "file");
+
+        if (!!file + !!request_get(r, "guest") + params_get_bool(&r->params, "all", false) != 1 ||
+            (file && file[0] != '/'))
+                return error_set_param(err, -EINVAL, "file",
+                                       "name either the absolute path of a file, a guest, or all guests");
+        if (!file && !request_get(r, "target-storage"))
+                return error_set_param(err, -EINVAL, "target-storage", "property is missing and it is not optional");
+        return file && strlist_adds(ret, file) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
 static int read_volumes(const Request *r, StrList *ret, struct storaged_error *err)
 {
-        const char *volname = request_get_volname(r, err), *more = request_get(r, "with");
+        const char *volname, *more = request_get(r, "with");
         AUTO(freep) char *volid = NULL;
 
+        if (!request_get(r, "volume"))
+                return read_file(r, ret, err);
+        volname = request_get_volname(r, err);
         if (!volname)
                 return -EINVAL;
         if (str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) < 0 || strlist_adds(ret, volid) < 0 ||
@@ -87,6 +103,7 @@ static void move(Request *r)
                 .format = request_get(r, "format"),
                 .user = r->user,
                 .round = request_get(r, "round"),
+                .guest = request_get(r, "guest"),
                 .has_bwlimit = request_get(r, "bwlimit") != NULL,
                 .bwlimit = (uint64_t) params_get_int(&r->params, "bwlimit", 0),
                 .vmid = (uint32_t) params_get_int(&r->params, "vmid", 0),
@@ -139,7 +156,7 @@ static const char *const formats[] = { "raw", "qcow2", "vmdk", NULL };
 #define OWNER_PARAM           \
         { .name = "vmid",     \
           .type = PARAM_VMID, \
-          .description = "VMID for the new name of a whole LUN whose guest has none." }
+          .description = "VMID for the new name of a file, an upload or a whole LUN." }
 #define DROP_PARAM                  \
         { .name = "drop-snapshots", \
           .type = PARAM_BOOLEAN,    \
@@ -161,22 +178,44 @@ static const ParamSpec plan_params[] = {
         { 0 },
 };
 
-static const ParamSpec move_params[] = {
+#define MOVE_PARAMS                                                                                \
+        { .name = "target-storage",                                                                \
+          .type = PARAM_NAME,                                                                      \
+          .flags = PARAM_REQUIRED,                                                                 \
+          .max_length = STORAGE_ID_MAX - 1,                                                        \
+          .description = "Storage to move to." },                                                  \
+                FORMAT_PARAM, DROP_PARAM, OWNER_PARAM, BWLIMIT_PARAM,                              \
+                { .name = "delete",                                                                \
+                  .type = PARAM_BOOLEAN,                                                           \
+                  .description = "Delete the old volume afterwards; default: keep and mark it." }, \
+                { .name = "verify",                                                                \
+                  .type = PARAM_BOOLEAN,                                                           \
+                  .description = "Read the copy of a stopped volume back and compare checksums; default: 1." }
+#define SOURCE_PARAMS                                                                                       \
+        { .name = "file",                                                                                   \
+          .max_length = 4095,                                                                               \
+          .description = "The path of an image, a device or an OVA on that node." },                        \
+                { .name = "guest", .max_length = 255, .description = "Instead: all disks of this guest." }, \
+                { .name = "all",                                                                            \
+                  .type = PARAM_BOOLEAN,                                                                    \
+                  .description = "Instead: all disks of all guests of that node." }
+
+static const ParamSpec source_plan_params[] = {
+        SOURCE_PARAMS,
         { .name = "target-storage",
           .type = PARAM_NAME,
-          .flags = PARAM_REQUIRED,
           .max_length = STORAGE_ID_MAX - 1,
-          .description = "Storage to move to." },
+          .description = "Optional for a file." },
         FORMAT_PARAM,
         DROP_PARAM,
         OWNER_PARAM,
-        BWLIMIT_PARAM,
-        { .name = "delete",
-          .type = PARAM_BOOLEAN,
-          .description = "Delete the old volume afterwards; default: keep and mark it." },
-        { .name = "verify",
-          .type = PARAM_BOOLEAN,
-          .description = "Read the copy of a stopped volume back and compare checksums; default: 1." },
+        { 0 },
+};
+
+static const ParamSpec source_move_params[] = { SOURCE_PARAMS, MOVE_PARAMS, { 0 } };
+
+static const ParamSpec move_params[] = {
+        MOVE_PARAMS,
         { .name = "with",
           .flags = PARAM_LIST,
           .description = "Ids of more volumes. The disks of a running guest switch together." },
@@ -197,6 +236,10 @@ const Route move_routes[] = {
           .description = "Whether and how the volume could move to each storage.", .handler = move },
         { "POST", MOVE_PATH, move_params, .permission = MOVE,
           .description = "Moves a volume to another storage, also while its guest runs.", .handler = move },
+        { "GET", "/nodes/{node}/move", source_plan_params, .permission = PERMIT_ROOT,
+          .description = "Whether and how a file, or the disks of guests, could move to a storage.", .handler = move },
+        { "POST", "/nodes/{node}/move", source_move_params, .permission = PERMIT_ROOT,
+          .description = "Moves a file, or the disks of guests, to a storage.", .handler = move },
         { "GET", "/nodes/{node}/moves", .permission = PERMIT_FILTERED,
           .description = "Volumes of unfinished moves, and old volumes that moves have kept.", .handler = list },
         { "DELETE", "/nodes/{node}/moves", unmark_params,

@@ -10,6 +10,7 @@
 #include "core/guest/definitions.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
+#include "core/move/move.h"
 #include "core/nodes/running.h"
 #include "core/volume/held.h"
 #include "core/volume/state.h"
@@ -296,6 +297,10 @@ int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_e
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
 
+        GUEST_EACH_NEED (disk, g)
+                if (need_is_drive(disk) && move_is_switching(disk->path))
+                        return error_set(err, -ESTALE, "disk %s is being replaced by its copy: start the guest again",
+                                         disk->path);
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
                         return error_oom(err);

@@ -45,9 +45,9 @@ int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error 
 int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = move_call(j, VOLUME_PATH, volid, json_object_new_object(), &answer, err);
+        int r = path_is_local(volid) ? 0 : move_call(j, VOLUME_PATH, volid, json_object_new_object(), &answer, err);
 
-        return r < 0 ? r : move_set_text(path, json_get_string(answer, "path"), err);
+        return r < 0 ? r : move_set_text(path, path_is_local(volid) ? volid : json_get_string(answer, "path"), err);
 }
 
 const StorageConfig *move_find_storage(const Job *j, const char *volid, struct storaged_error *err)

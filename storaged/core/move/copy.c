@@ -200,7 +200,8 @@ static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
         AUTO(pass_deinit) Pass p = { .move = m, .op = "copy_attributes" };
         int r;
 
-        if (!path_is_local(from) || !path_is_local(to) || !is_in_files(j, d->from) || !is_in_files(j, volid))
+        if (!path_is_local(from) || !path_is_local(to) || !is_in_files(j, d->from) || !is_in_files(j, volid) ||
+            (path_is_local(d->from) && !d->source.use.has_disk))
                 return 0;
         p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
         r = pass_run(j, &p, err);
@@ -258,9 +259,12 @@ static int copy_state(Job *j, Move *m, MoveDisk *d, size_t state, struct storage
         }
         offer_volume(d, &write, true);
         offer_volume(d, &read, false);
-        /* A raw file or device has no header that its plugin would have to check. */
-        if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
-            str_eq(d->source.stat.format, "raw"))
+        /* A file was checked by its plan. A raw volume has no header that its plugin would have to check. */
+        if (path_is_local(d->from))
+                write.args = move_with(write.args, "source",
+                                       TEXTS("path", d->source.stat.path, "format", d->source.stat.format));
+        else if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
+                 str_eq(d->source.stat.format, "raw"))
                 write.args = move_with(write.args, "source", TEXTS("path", d->from_path, "format", "raw"));
         else
                 write.from = d->from;

@@ -95,7 +95,7 @@ static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error 
 {
         json_object *args =
                 TEXTS("disk", d->source.use.disk.slot, "to", d->to, "path", d->to_path, "format", d->plan.format);
-        bool would_inflate = d->plan.thin_step > 0 && !d->source.use.disk.has_zero_detection;
+        bool would_inflate = str_eq(d->plan.format, "qcow2") && !d->source.use.disk.has_zero_detection;
         int r;
 
         note_room(d);

@@ -4,6 +4,7 @@
 
 #include "core/config/config.h"
 #include "core/guest/in-use.h"
+#include "core/move/file.h"
 #include "core/move/outcome.h"
 #include "core/ha/store/survivor.h"
 #include "core/nodes/nodes.h"
@@ -64,7 +65,7 @@ static int file_remove(Job *j, const MarkFile *f, struct storaged_error *err)
 int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err)
 {
         MarkFile f = { 0 };
-        int r = file_open(j, volid, false, &f, err);
+        int r = path_is_local(volid) ? 0 : file_open(j, volid, false, &f, err);
 
         assert(ret->state == MARK_NONE);
         *ret = f.mark;
@@ -107,6 +108,8 @@ int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enu
 
         assert(state == MARK_NONE || (side == SIDE_TO) == (state == MARK_INCOMPLETE));
         assert(state != MARK_MOVED || d->live == SIDE_TO);
+        if (path_is_local(mark.volume))
+                return 0;
         mark.has_identity = state == MARK_MOVED && r >= 0;
         mark.identity = stat.ctime;
         if (mark.has_identity && d->source.name.is_template)
@@ -169,6 +172,8 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
         AUTO(mark_deinit) Mark mark = { 0 };
         int r;
 
+        if (path_is_local(volid))
+                return move_file_remove(j, volid, err);
         if (!move_find_storage(j, volid, err))
                 return err->code;
         r = move_stat(j, volid, &stat, err);

@@ -5,6 +5,7 @@
  */
 #include "core/move/parts.h"
 #include "core/job/duty.h"
+#include "core/move/file.h"
 #include "core/storage/action.h"
 
 #include "base/fault.h"
@@ -71,7 +72,7 @@ static int await_storages(Job *j, const MoveSpec *spec, const char *volid, struc
 {
         char source[STORAGE_ID_MAX];
         const char *volname;
-        int r = volid_split(volid, source, &volname, err) ?: job_storage_await(j, source, err);
+        int r = path_is_local(volid) ? 0 : volid_split(volid, source, &volname, err) ?: job_storage_await(j, source, err);
 
         return r ?: job_storage_await(j, spec->storage, err);
 }
@@ -90,7 +91,7 @@ static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk *
         if (r >= 0)
                 r = plan_make(j, spec, &d->source, &d->plan, err);
         if (r >= 0)
-                r = move_set_text(&d->from, volid, err);
+                r = move_set_text(&d->from, d->source.volid, err);
         if (r < 0)
                 return r;
         /* A running guest may see less than the volume's size: after a mirror to a storage that rounds up. */
@@ -134,7 +135,7 @@ static void warn_of_settings(Job *j, const char *volid)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = move_find_storage(j, volid, &why);
-        const struct storaged_pair volume = { "volume", strchr(volid, ':') + 1 };
+        const struct storaged_pair volume = { "volume", s ? strchr(volid, ':') + 1 : NULL };
         AUTO_JSON *answer = NULL;
 
         if (!s || !type_find_action(s->type, "volume-settings"))
@@ -243,6 +244,14 @@ static bool is_companion(const MoveDisk *a, const MoveDisk *b)
                           str_eq(g->id, h->id));
 }
 
+/* A volume's mark would refuse a second move. */
+static int check_not_moving(const MoveDisk *d, const char *node, struct storaged_error *err)
+{
+        return path_is_local(d->from) && move_find(d->from)
+                       ? error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from, node)
+                       : 0;
+}
+
 static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_error *err)
 {
         AUTO(move_freep) Move *m = NULL;
@@ -253,7 +262,8 @@ static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_e
         m->meter = &b->meter;
         for (size_t i = 0; r >= 0 && i < b->disks.n && m->n_disks < MOVE_DISKS_MAX; i++)
                 if (b->disks.items[i]->live == SIDE_UNKNOWN && is_companion(first, b->disks.items[i]))
-                        r = move_add_disk(m, b->disks.items[i], err);
+                        r = check_not_moving(b->disks.items[i], job_get_core(j)->node, err)
+                                    ?: move_add_disk(m, b->disks.items[i], err);
         /* As a part, so that job_undo() does not outlast it. */
         return r < 0 ? r : job_both(j, run_one, run_nothing, &m, err);
 }
@@ -340,21 +350,30 @@ static json_object *report(Job *j, const MoveDisk *d)
                      d->to_path, "todo", todo);
 }
 
-int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_error *err)
 {
-        AUTO(batch_deinit) Batch b = { .spec = spec };
+        AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
+        MoveSpec spec = *given;
+        AUTO(batch_deinit) Batch b = { .spec = &spec };
         AUTO_JSON *rows = json_object_new_array();
         int r;
 
         move_show_steps(j);
-        r = plan_all(j, &b, err);
+        r = move_file_complete(j, &spec, &sources, err) ?: plan_all(j, &b, err);
         if (r >= 0)
                 r = move_all(j, &b, err);
-        if (r >= 0 && spec->delete_source)
+        if (r >= 0 && spec.delete_source)
                 delete_sources(j, &b);
         for (size_t i = 0; r >= 0 && i < b.disks.n; i++)
                 r = move_check_memory(json_push(rows, report(j, b.disks.items[i])), err);
         if (r >= 0 && ret)
                 *ret = TAKE(rows);
         return r;
+}
+
+bool move_is_switching(const char *path)
+{
+        const Move *m = path_is_local(path) ? move_find(path) : NULL;
+
+        return m && m->method == METHOD_COPY && m->state == MOVE_SWITCHING;
 }

@@ -12,7 +12,7 @@ typedef struct MoveSurvey {
 } MoveSurvey;
 
 typedef struct MoveSpec {
-        const char *const *volumes; /* ids, NULL ends. Disks of one running guest switch together. */
+        const char *const *volumes; /* ids or paths (file.h), NULL ends. Disks of one running guest switch together. */
         const char *storage;        /* the target */
         const char *format;         /* NULL: the source's if the target has it, else one that keeps its snapshots */
         const char *user;           /* NULL: root@pam */
@@ -25,6 +25,8 @@ typedef struct MoveSpec {
         /* For the plans of many volumes: from job_move_survey(). NULL: the guests are asked now. */
         const Inventory *guests;
         const char *round; /* of move_plan(): requests with the same text share a survey; or NULL */
+        const char
+                *guest; /* of move_begin() and move_plan() without volumes: all its disks; NULL: those of all guests */
 } MoveSpec;
 
 /* Takes it unless that was done or has failed before. Deinit its inventory also after an error. */
@@ -46,6 +48,8 @@ int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_er
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err);
 /* Whether a task of this node is moving the volume, rather than a recovery. */
 bool move_is_running(const char *volid);
+/* Whether a move is about to give a stopped guest the copy of that file. */
+bool move_is_switching(const char *path);
 /* Deletes an old volume that a move has kept. 0 also if it is gone; -EINVAL: it exists, and is not marked. */
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 

@@ -10,6 +10,7 @@
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/json-build.h"
+#include "wire/traits.h"
 
 /* --- calls.c */
 #define move_with json_with
@@ -40,7 +41,11 @@ void move_report(const Job *j, const Move *m, uint64_t done, uint64_t total);
 /* The next pass comes after this one. Without this call, it covers the same bytes again. */
 void move_finish_pass(const Move *m);
 
-/* --- marks.c */
+/* --- guests.c */
+/* The rows of job_move(); or those of job_move_plan(), with "guest" and "source". */
+int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret, struct storaged_error *err);
+
+/* --- marks.c. A file has none. */
 /* Its state is MARK_NONE if there is none. *ret must be empty. */
 int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err);
 /* 1 if the volume has the mark of this move, 0 if not. */

@@ -10,6 +10,7 @@
 #include "core/guest/ceph-login.h"
 #include "core/guest/places.h"
 #include "core/move/driver.h"
+#include "core/move/file.h"
 #include "core/move/parts.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
@@ -34,6 +35,7 @@ typedef struct Plan {
         const char *old_format;
         size_t n_snapshots;
         bool is_running;
+        bool is_file; /* and no volume */
 
         const char *format, *stream;
         const char *loss; /* why its snapshots can't go along */
@@ -189,7 +191,7 @@ static bool choose_format(Plan *p)
                               str_eq(p->old_format, "subvol") ? "leave the format out, or use `pct move-volume`"
                                                               : "leave the format out",
                               "format '%s' can't be converted", p->old_format);
-        p->format = wish ? wish : p->old_format;
+        p->format = wish ? wish : p->is_file && !str_eq(p->old_format, "raw") ? "qcow2" : p->old_format;
         if (!is_disk)
                 p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";
         else if (!wish && prefers_qcow2(p) && guest_accepts(p, "qcow2"))
@@ -260,7 +262,10 @@ static void choose_snapshots(Plan *p)
 
         if (p->n_snapshots == 0)
                 return;
-        if (!from || !storage_can_hold_snapshots(p->to) || !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
+        if (p->is_file)
+                p->loss = "only the current state of a file is copied";
+        else if (!from || !storage_can_hold_snapshots(p->to) ||
+                 !has_feature(p->to, p->format, STORAGED_FEATURE_SNAPSHOT))
                 p->loss = "the target has no snapshots in this format";
         else if (p->source->name.is_template)
                 p->loss = "a new template can't have snapshots";
@@ -327,8 +332,8 @@ static bool check_guest(Plan *p)
         if (problem)
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest", "guest %s: %s", id, problem);
         if (!p->use->has_disk || p->stream || !mirror_find_driver(p->use->guest.owner) || p->use->guest.is_container ||
-            !source_needs_lease(p->source) || str_eq(disk->slot, "tpmstate0") || disk->is_readonly || disk->is_cdrom ||
-            disk->is_shareable)
+            !(source_needs_lease(p->source) || p->is_file) || str_eq(disk->slot, "tpmstate0") || disk->is_readonly ||
+            disk->is_cdrom || disk->is_shareable)
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest, or detach the volume",
                               "guest %s runs, and only writable, unshared disks of virtual machines can be mirrored",
                               id);
@@ -386,7 +391,7 @@ static bool mirror_detects_zeroes(const Plan *p)
 {
         enum guest_owner owner = p->use->guest.owner;
 
-        if (owner == GUEST_LIBVIRT && p->thin_step > 0)
+        if (owner == GUEST_LIBVIRT && str_eq(p->format, "qcow2"))
                 return true;
         return owner == GUEST_QEMU || p->use->disk.has_zero_detection || (owner == GUEST_PVE && !p->use->disk.device);
 }
@@ -409,8 +414,9 @@ static void choose_shortcut(Plan *p)
         const Feature *from = type_find_feature(p->from->type, p->old_format, false);
         const Feature *to = type_find_feature(p->to->type, p->format, false);
 
-        if (p->stream || p->n_snapshots > 0 || p->is_running || p->is_linked || p->spec->format || !from || !to ||
-            p->source->name.is_template || p->stat->parent || !storage_has_trait(p->to, STORAGED_TRAIT_HOST_STREAMS))
+        if (p->stream || p->is_file || p->n_snapshots > 0 || p->is_running || p->is_linked || p->spec->format ||
+            !from || !to || p->source->name.is_template || p->stat->parent ||
+            !storage_has_trait(p->to, STORAGED_TRAIT_HOST_STREAMS))
                 return;
         if (str_eq(from->exports_with_snapshots, "qcow2+size") && str_eq(to->exports_with_snapshots, "qcow2+size") &&
             !storage_has_chains(p->from) && !storage_has_chains(p->to) && !is_preallocated(p))
@@ -519,6 +525,7 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
                    .old_format = source->stat.format,
                    .n_snapshots = source->snapshots.n,
                    .is_running = source->use.guest.is_running,
+                   .is_file = path_is_local(source->volid),
                    .why = STORAGED_ERROR_INIT };
 
         decide(&p);
@@ -633,9 +640,16 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        PlanFacts f = {
-                .spec = spec, .here = c->node, .source = source, .from = move_find_storage(j, source->volid, err)
-        };
+        /* A file is planned like a volume in a directory. */
+        const StorageConfig outside = { .id = (char *) "",
+                                        .type = schema_find(c->schema, "dir"),
+                                        .contents = STORAGED_CONTENT_IMAGES };
+        PlanFacts f = { .spec = spec,
+                        .here = c->node,
+                        .source = source,
+                        .from = path_is_local(source->volid) && outside.type
+                                        ? &outside
+                                        : move_find_storage(j, source->volid, err) };
         int r;
 
         if (!f.from)
@@ -643,7 +657,8 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
         f.to = read_target(c, &f, status, &why);
         r = move_check_memory(plan_decide(&f, ret), err);
         /* These wait, so afterwards the facts must not be used. */
-        if (r >= 0 && ret->is_possible && f.from != f.to.config && f.from->type->naming == f.to.config->type->naming)
+        if (r >= 0 && ret->is_possible && f.from != &outside && f.from != f.to.config &&
+            f.from->type->naming == f.to.config->type->naming)
                 r = check_place(j, source, ret, err);
         if (r >= 0 && ret->is_possible)
                 r = check_login(j, &source->use, ret, err);
@@ -690,11 +705,13 @@ int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan
         return f.from ? move_check_memory(plan_decide(&f, ret), err) : err->code;
 }
 
-int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+int job_move_plan(Job *j, const MoveSpec *given, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *statuses = NULL, *rows = json_object_new_array();
         AUTO(source_deinit) Source source = { 0 };
-        int r = source_read(j, spec->guests, spec->volumes[0], &source, err)
+        AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
+        MoveSpec *spec = (MoveSpec[]) { *given };
+        int r = move_file_complete(j, spec, &sources, err) ?: source_read(j, spec->guests, spec->volumes[0], &source, err)
                         ?: source_give_vmid(&source, spec->vmid, err);
 
         if (r >= 0)

@@ -125,16 +125,18 @@ static void request_free(void *data)
 
 static int request_init(MoveRequest *q, const MoveSpec *spec)
 {
-        for (size_t i = 0; spec->volumes[i]; i++)
+        for (size_t i = 0; spec->volumes && spec->volumes[i]; i++)
                 if (strlist_adds(&q->volumes, spec->volumes[i]) < 0)
                         return -ENOMEM;
-        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user, "round", spec->round);
+        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user, "round", spec->round,
+                         "guest", spec->guest);
         q->spec = *spec;
         q->spec.volumes = (const char *const *) q->volumes.items;
         q->spec.storage = json_get_string(q->texts, "storage");
         q->spec.format = json_get_string(q->texts, "format");
         q->spec.user = json_get_string(q->texts, "user");
         q->spec.round = json_get_string(q->texts, "round");
+        q->spec.guest = json_get_string(q->texts, "guest");
         return q->texts ? 0 : -ENOMEM;
 }
 
@@ -142,6 +144,8 @@ static int request_run(Job *j, void *data, json_object **ret, struct storaged_er
 {
         const MoveRequest *q = data;
 
+        if (q->volumes.n == 0)
+                return move_guests(j, &q->spec, !job_get_upid(j), ret, err);
         return (job_get_upid(j) ? job_move : q->spec.round ? survey_plan : job_move_plan)(j, &q->spec, ret, err);
 }
 
@@ -150,18 +154,19 @@ static void request_begin(Core *c, const MoveSpec *spec, bool has_task, reply_fn
         struct storaged_error err = STORAGED_ERROR_INIT;
         MoveRequest *q = calloc(1, sizeof(*q));
         char storage[STORAGE_ID_MAX];
-        const char *volname = NULL;
+        const char *volname = NULL, *first = spec->volumes ? spec->volumes[0] : spec->guest ?: "all";
+        const bool is_volume = spec->volumes && !path_is_local(first);
 
         if (move_check_memory(q ? request_init(q, spec) : -ENOMEM, &err) < 0 ||
-            volid_split(spec->volumes[0], storage, &volname, &err) < 0 || !core_find_usable(c, storage, &err)) {
+            (is_volume && (volid_split(first, storage, &volname, &err) < 0 || !core_find_usable(c, storage, &err)))) {
                 request_free(q);
                 fn(userdata, NULL, &err);
                 return;
         }
         job_begin(c,
                   &(JobSpec) { .name = "imgmove",
-                               .id = volname,
-                               .storage = storage,
+                               .id = volname ?: volid_get_file_name(first),
+                               .storage = is_volume ? storage : spec->storage,
                                .volname = volname,
                                .has_task = has_task,
                                .user = spec->user,

@@ -193,11 +193,22 @@ static int release_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
         return r < 0 ? r : marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
 }
 
+/* A guest holds a lease for any file on a shared storage. One that stays behind harms nobody. */
+static void release_file(Job *j, const MoveDisk *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (d->source.use.disk.volid)
+                (void) move_do(j, VOLUME_DEACTIVATE, d->source.use.disk.volid, &ignored);
+}
+
 static int finish(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const char *from = d->from;
         int r = release_target(j, m, d, err);
 
+        if (r >= 0 && path_is_local(from))
+                release_file(j, d);
         if (r >= 0)
                 r = marks_is_ours(j, m, from, err);
         if (r <= 0)

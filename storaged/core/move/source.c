@@ -7,6 +7,7 @@
 #include "core/guest/guest.h"
 #include "core/guest/overlays.h"
 #include "core/guest/places.h"
+#include "core/move/file.h"
 #include "core/move/parts.h"
 #include "wire/volname.h"
 
@@ -90,8 +91,11 @@ void guest_use_deinit(GuestUse *u)
 int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error *err)
 {
         AUTO_JSON *row = NULL;
-        int r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+        int r;
 
+        if (path_is_local(volid))
+                return move_file_stat(j, volid, ret, err);
+        r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
         volume_stat_read(row, ret);
         return r;
 }
@@ -99,8 +103,11 @@ int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error 
 int move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err)
 {
         AUTO_JSON *use = NULL;
-        int r = job_guest_find(j, volid, &use, err);
+        int r;
 
+        if (path_is_local(volid))
+                return move_file_find_use(j, volid, ret, err);
+        r = job_guest_find(j, volid, &use, err);
         return r < 0 ? r : move_check_memory(guest_use_read(use, ret), err);
 }
 
@@ -128,7 +135,7 @@ bool source_is_image(const Source *s)
 
 bool source_needs_lease(const Source *s)
 {
-        return source_is_image(s) && !s->name.is_template;
+        return source_is_image(s) && !s->name.is_template && !path_is_local(s->volid);
 }
 
 static int read_snapshots(Job *j, Source *s, StrList *names, struct storaged_error *err)
@@ -177,8 +184,11 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList snapshots = STRLIST_INIT;
         AUTO(volume_stat_deinit) VolumeStat now = { 0 };
-        int r = read_snapshots(j, s, &snapshots, err);
+        int r;
 
+        if (path_is_local(s->volid)) /* its snapshots stay behind, and the switch checks its time */
+                return 0;
+        r = read_snapshots(j, s, &snapshots, err);
         if (r >= 0)
                 r = move_stat(j, s->volid, &now, err);
         if (r < 0)
@@ -235,8 +245,11 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
 {
         AUTO(inventory_deinit) Inventory own = { 0 };
         AUTO_JSON *name = NULL;
-        int r = volume_info(job_get_core(j), volid, &name, err);
+        int r;
 
+        if (path_is_local(volid))
+                return move_file_read(j, volid, ret, err);
+        r = volume_info(job_get_core(j), volid, &name, err);
         *ret = (Source) { .use.guest.owner = GUEST_NONE };
         volume_name_read(name, &ret->name);
         if (r >= 0)

@@ -32,7 +32,7 @@ static int describe_name(const Job *j, const MoveDisk *d, NameSpec *ret, struct 
 
         if (!s)
                 return err->code;
-        *ret = (NameSpec) { .from = d->from,
+        *ret = (NameSpec) { .from = path_is_local(d->from) ? "" : d->from,
                             .format = d->plan.format,
                             .naming = s->type->naming,
                             .vmid = get_vmid(d),
@@ -95,7 +95,7 @@ static int list_siblings(Job *j, const MoveDisk *d, const char *storage, StrList
 /* The rest of the source storage may follow, as in a drain; the other volumes of this request will. */
 static int list_awaited(Job *j, const Move *m, const MoveDisk *d, StrList *volids, struct storaged_error *err)
 {
-        int r = list_siblings(j, d, d->source.name.storage, volids, err);
+        int r = path_is_local(d->from) ? 0 : list_siblings(j, d, d->source.name.storage, volids, err);
 
         for (const char *const *volid = m->spec->volumes; r >= 0 && *volid; volid++)
                 if (!volid_is_same(*volid, d->from))

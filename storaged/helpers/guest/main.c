@@ -7,6 +7,7 @@
 #include "helpers/guest/block-job.h"
 #include "helpers/guest/control.h"
 #include "helpers/guest/fill.h"
+#include "helpers/guest/image-file.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
@@ -156,6 +157,10 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "newer-overlay"))
                 return layers_find_newer(json_get_string(args, "path") ?: "", json_get_uint(args, "after", 0), ret,
                                          err);
+        if (str_eq(op, "inspect-file"))
+                return image_file_inspect(args, ret, err);
+        if (str_eq(op, "remove-file"))
+                return image_file_remove(json_get_string(args, "path") ?: "", err);
         if (str_eq(op, "access"))
                 return layers_check_access(json_get_string(args, "path") ?: "", json_get_string(args, "model") ?: "",
                                            json_get(args, "writes"), err);

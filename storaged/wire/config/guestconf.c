@@ -216,7 +216,7 @@ bool guestconf_disk_is(json_object *disk, const char *volid)
         for (size_t i = 0; i < json_count_rows(aliases); i++)
                 if (volid_is_same(json_object_get_string(json_get_row(aliases, i)), volid))
                         return true;
-        return volid_is_same(json_get_string(disk, "volume"), volid);
+        return volid_is_same(json_get_string(disk, volid && volid[0] == '/' ? "path" : "volume"), volid);
 }
 
 /* --- reading */

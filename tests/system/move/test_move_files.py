@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""pvesm move FILE and pvesm guest move: images and guests' disks that are no volumes."""
+import os
+import pathlib
+import shutil
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import IS_ASAN, DaemonTest, main, qemu_img_info, qemu_write, run, wait_until
+from libvirtd import has_libvirt
+from libvirtguest import WithLibvirt
+
+
+class Images(DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.d.add_dir("st", content="images,import")
+        self.raw = self.tmp + "/data.img"
+        run("truncate", "-s", "16M", self.raw)
+        qemu_write(self.raw, 7, 1 << 20, 1 << 20, "raw")
+
+    def convert(self, name, *options):
+        run("qemu-img", "convert", "-O", name.split(".")[-1], *options, self.raw, f"{self.tmp}/{name}")
+        return f"{self.tmp}/{name}"
+
+    def has_copies(self, *names):
+        self.assertEqual(sorted(v for v in self.d.volids("st") if "import/" not in v), [f"st:{n.split('-')[1]}/{n}" for n in names])
+        for name in names:
+            run("qemu-img", "compare", self.raw, self.d.path(f"st:{name.split('-')[1]}/{name}"))
+
+    def test_each_format_gets_a_number_that_nobody_has(self):
+        self.d.pvesm("user", "add", "ann@pve")
+        self.d.pvesm("acl", "add", "/vms/101", "--users", "ann@pve", "--roles", "PVEVMAdmin")
+        files = [self.raw, *map(self.convert, ("my web, 1:a.qcow2", "b.vmdk", "c.vhdx"))]
+        for file in files:
+            self.d.pvesm("move", file, "st", "--delete", str(int(file.endswith("vhdx"))))
+        self.has_copies("vm-100-disk-0.raw", "vm-102-disk-0.qcow2", "vm-103-disk-0.qcow2", "vm-104-disk-0.qcow2")
+        self.assertEqual([os.path.exists(file) for file in files], [True, True, True, False])
+
+    def test_the_disks_of_an_uploaded_appliance(self):
+        for name in "a 1.vmdk", "a2.vmdk":
+            self.convert(name, "-o", "subformat=streamOptimized")
+        pathlib.Path(self.tmp, "a.ovf").write_text("<Envelope/>")
+        run("tar", "--format=pax", "-cf", self.d.path("st:import/a.ova"), "-C", self.tmp, "a.ovf", "a 1.vmdk", "a2.vmdk")
+        self.d.pvesm("move", "st:import/a.ova", "st", "--vmid", "200")
+        self.has_copies("vm-200-disk-0.qcow2", "vm-200-disk-1.qcow2")
+
+    def test_bad_input_changes_nothing(self):
+        os.truncate(cut := self.convert("cut.qcow2"), 600 << 10)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.raw, overlay := self.tmp + "/overlay.img")
+        run("qemu-img", "snapshot", "-c", "monday", old := self.convert("old.qcow2"))
+        run("tar", "-czf", packed := self.tmp + "/packed.ova", "-C", self.tmp, "old.qcow2")
+        with open(self.raw, "r+b"):
+            for file, text in ((cut, "can't read"), (overlay, "refers to other files"), (old, "--drop-snapshots"), (packed, "tar -xf"),
+                               (self.tmp, "neither a file"), (self.tmp + "/none", "No such file"), (self.raw, "open for writing"),
+                               *((shutil.copy(packed, f"{self.tmp}/{name}"), "not a disk image") for name in ("a.img.gz", "a.qcow2"))):
+                with self.subTest(file):
+                    self.assertIn(text, self.d.pvesm("move", file, "st", check=False).err)
+        self.has_copies()
+        self.assertIn("another image needs it", self.d.pvesm("move", self.raw, "st", "--delete", "1").out)
+        self.has_copies("vm-100-disk-0.raw")
+
+
+@unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")
+class Guests(WithLibvirt, DaemonTest):
+    def define(self):
+        """On a cloud image, and with a disk as virt-install makes it."""
+        second = self.d.alloc("one", 100, format="qcow2")
+        self.boot(self.volid, second)
+        self.virsh("destroy", "web")
+        self.base, self.top, self.empty = (f"{self.tmp}/{name}" for name in ("cloud.img", "web01.img", "data"))
+        xml = pathlib.Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text().replace("'raw' cache", "'qcow2' cache").replace(self.d.path(self.volid), self.top)
+                       .replace(self.d.path(second), self.empty))
+        pathlib.Path(self.base).write_bytes(self.data)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.base, self.top)
+        run("qemu-img", "create", "-f", "qcow2", "-o", "preallocation=metadata", self.empty, "256M")
+        self.virsh("define", xml)
+        self.new = "two:100/vm-100-disk-0.qcow2", "two:100/vm-100-disk-1.qcow2"
+
+    def test_a_running_guest_comes_in_and_stays_thin(self):
+        self.define()
+        self.virsh("start", "web")
+        self.guest.writes()
+        self.assertIn(f"{self.top}: yes\n  guest: web\n  method: mirror", self.d.pvesm("guest", "move", "--all", "two", "--dry-run").out)
+        self.d.pvesm("guest", "move", "web", "two", "--delete", "1")
+        self.domain_runs_on(*self.new)
+        self.assertEqual([os.path.exists(file) for file in (self.base, self.top, self.empty)], [True, False, False])
+        os.unlink(self.base)
+        self.power_off(self.new[0])
+        self.assertLess(qemu_img_info(self.d.path(self.new[1]))["actual-size"], 16 << 20)
+
+    def test_a_stopped_guest_is_switched_despite_a_crash(self):
+        self.define()
+        os.symlink(self.top, self.tmp + "/link")
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "move.committed=kill"})
+        self.assertNotEqual(self.d.pvesm("move", self.tmp + "/link", "two", check=False).rc, 0)
+        self.d.kill()
+        self.start_daemon()
+        wait_until(lambda: not self.d.get("/nodes/localhost/moves"), "the move is settled")
+        self.d.pvesm("guest", "move", "two", "--all")
+        self.virsh("start", "web")
+        self.domain_runs_on(*self.new)
+        self.power_off(self.new[0])
+
+    def test_the_definition_says_what_format_it_is(self):
+        self.define()
+        xml = pathlib.Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text().replace("'qcow2'", "'raw'", 1))
+        self.virsh("define", xml)
+        self.d.pvesm("move", self.top, "two")
+        run("qemu-img", "compare", "-f", "raw", "-F", "raw", self.top, self.d.path("two:100/vm-100-disk-0.raw"))
+
+
+if __name__ == "__main__":
+    main(namespace=True)
