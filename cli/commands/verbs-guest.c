@@ -134,7 +134,7 @@ static void show_guest_snapshots(Cli *c, json_object *data)
                                        json_get_string(row, "name") ?: "?");
 }
 
-static int run_snapshot(Cli *c)
+static int run_on_its_node(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
         int r = run_find_guest(c);
@@ -147,7 +147,12 @@ static int run_snapshot(Cli *c)
 #define P_GUEST { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." }
 #define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
 
-static const Param snapshot_list_params[] = { P_GUEST, P_NODE_END };
+static const Param guest_params[] = { P_GUEST, P_NODE_END };
+static const Param export_params[] = {
+        P_GUEST,
+        { .name = "directory", .flags = POS, .text = "The absolute path of a new or empty directory on its node." },
+        P_NODE_END,
+};
 static const Param snapshot_params[] = { P_GUEST, P_SNAPNAME, P_NODE_END };
 static const Param snapshot_remove_params[] = {
         P_GUEST,
@@ -214,6 +219,34 @@ const Verb guest_verbs[] = {
           .path = NODE "/guests",
           .show = show_guests,
           .empty = "The node has no guests." },
+        { .name = "guest start",
+          .text = "Start a libvirt guest.",
+          .params = guest_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/status/start",
+          .run = run_on_its_node },
+        { .name = "guest shutdown",
+          .text = "Shut a libvirt guest down, and wait for that.",
+          .params = guest_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/status/shutdown",
+          .run = run_on_its_node },
+        { .name = "guest stop",
+          .text = "Switch a libvirt guest off, as a power cut would.",
+          .params = guest_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/status/stop",
+          .run = run_on_its_node },
+        { .name = "guest export",
+          .text = "Back up a running libvirt guest as qcow2 files and its definition.",
+          .params = export_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/qemu/{guest}/export",
+          .run = run_on_its_node },
         { .name = "guest migrate",
           .text = "Migrate a libvirt guest to another node.",
           .params = migrate_params,
@@ -254,14 +287,14 @@ const Verb guest_verbs[] = {
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/snapshot",
-          .run = run_snapshot },
+          .run = run_on_its_node },
         { .name = "guest snapshot list",
           .text = "List the snapshots of a guest's disks.",
-          .params = snapshot_list_params,
+          .params = guest_params,
           .flags = VERB_EXACT,
           .method = "GET",
           .path = NODE "/qemu/{guest}/snapshot",
-          .run = run_snapshot,
+          .run = run_on_its_node,
           .show = show_guest_snapshots,
           .empty = "The guest has no snapshots." },
         { .name = "guest snapshot remove",
@@ -270,14 +303,14 @@ const Verb guest_verbs[] = {
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = NODE "/qemu/{guest}/snapshot/{snapname}",
-          .run = run_snapshot },
+          .run = run_on_its_node },
         { .name = "guest snapshot rollback",
           .text = "Roll all disks of a stopped guest back to a snapshot.",
           .params = snapshot_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/snapshot/{snapname}/rollback",
-          .run = run_snapshot },
+          .run = run_on_its_node },
         { .name = "migrate check",
           .text = "Check whether a guest's disks allow a live migration. Exits with 1 if they don't.",
           .params = check_params,

@@ -31,6 +31,7 @@
 #include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
+#include "core/guest/export.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/published-domain.h"
 #include "core/ha/failover/agent.h"
@@ -141,15 +142,16 @@ static const Duty *const duties[] = {
         &ceph_login_duty,       /* core/guest/ceph-login.c */
         &running_records_duty,  /* core/nodes/running.c */
         &configs_duty,          /* core/guest/configs.c */
-        &definitions_duty,      /* core/guest/definitions.c */
-        &publish_running_duty,  /* core/guest/publish-running.c */
-        &follow_duty,           /* core/guest/follow.c */
-        &thin_duty,             /* core/thin/watch.c */
-        &ha_agent_duty,         /* core/ha/failover/agent.c */
-        &ha_can_fence_duty,     /* core/ha/failover/can-fence.c */
-        &ha_suspend_duty,       /* core/ha/failover/suspend.c */
-        &ha_fitness_duty,       /* core/ha/failover/fitness.c */
-        &ha_tickets_duty,       /* core/ha/failover/disks.c */
+        &definitions_duty,
+        &export_duty,          /* core/guest/definitions.c */
+        &publish_running_duty, /* core/guest/publish-running.c */
+        &follow_duty,          /* core/guest/follow.c */
+        &thin_duty,            /* core/thin/watch.c */
+        &ha_agent_duty,        /* core/ha/failover/agent.c */
+        &ha_can_fence_duty,    /* core/ha/failover/can-fence.c */
+        &ha_suspend_duty,      /* core/ha/failover/suspend.c */
+        &ha_fitness_duty,      /* core/ha/failover/fitness.c */
+        &ha_tickets_duty,      /* core/ha/failover/disks.c */
         NULL,
 };
 

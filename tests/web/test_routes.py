@@ -23,7 +23,8 @@ WITHOUT_A_PAGE = {
         "PUT /pools/{}", "DELETE /pools/{}", "POST /cluster/vgs", "POST /cluster/ha/resources/{}/stop", f"POST {STORAGE}/partial",
         "DELETE /cluster/multipath/{}"],
     "it takes a socket or a file on the node, or SSH to another machine": [
-        f"POST {STORAGE}/export", f"POST {STORAGE}/import", "POST /cluster/config/qdevice", "POST /cluster/config/qdevice/request"],
+        f"POST {STORAGE}/export", f"POST {STORAGE}/import", "POST /cluster/config/qdevice", "POST /cluster/config/qdevice/request",
+        "POST /nodes/{}/qemu/{}/export"],
     "it follows the editing of a file by hand": [
         "POST /cluster/config/reload", "POST /nodes/{}/config/check", "POST /nodes/{}/monitor/check"],
     "it overrides a safeguard or repairs a disaster, with docs/operate.md at hand": [

@@ -4,6 +4,7 @@
 #include "api/guest-permission.h"
 #include "api/route.h"
 #include "api/visible.h"
+#include "core/guest/command.h"
 #include "core/guest/guest.h"
 #include "core/guest/migration.h"
 #include "core/guest/places.h"
@@ -211,7 +212,50 @@ static const ParamSpec policy_params[] = {
         { 0 },
 };
 
+static int permit_power(const Request *r, struct storaged_error *err)
+{
+        return guest_permit(r, PRIV_VM_POWER, err);
+}
+
+static void run_command(Request *r, const char *guest)
+{
+        const char *directory = request_get(r, "directory");
+
+        if (directory && directory[0] != '/')
+                request_fail_status(r, 400, "directory", "expected an absolute path");
+        else
+                guest_command_begin(r->core, (enum guest_command) r->route->op, guest, directory, r->user,
+                                    request_on_reply, r);
+}
+
+static void handle_command(Request *r)
+{
+        guest_handle_if_permitted(r, PRIV_VM_POWER, run_command);
+}
+
+static const ParamSpec export_params[] = {
+        { .name = "directory",
+          .flags = PARAM_REQUIRED,
+          .max_length = 2048,
+          .description = "A new or empty directory on that node." },
+        { 0 },
+};
+
+#define POWER(verb, command, text)                                             \
+        { "POST",                                                              \
+          "/nodes/{node}/qemu/{guest}/status/" verb,                           \
+          .permission = PERMIT_IF(permit_power, "/vms/{guest}: VM.PowerMgmt"), \
+          .description = (text),                                               \
+          .handler = handle_command,                                           \
+          .op = (command) }
+
 const Route guest_routes[] = {
+        POWER("start", GUEST_START, "Starts a libvirt guest."),
+        POWER("shutdown", GUEST_SHUTDOWN, "Asks a libvirt guest to shut down, and waits for that."),
+        POWER("stop", GUEST_STOP, "Switches a libvirt guest off."),
+        { "POST", "/nodes/{node}/qemu/{guest}/export", export_params, .permission = PERMIT_ROOT,
+          .description = "Writes the definition and the disks of a running libvirt guest to a directory.",
+          .handler = handle_command, .op = GUEST_EXPORT },
         { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,
           .description = "The guests of a node: their owners and states, and what they need from the storages.",
           .handler = list_guests },

@@ -204,3 +204,10 @@ bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b)
                         return true;
         return a->nodes.n == 0 || b->nodes.n == 0;
 }
+
+StorageConfig storage_of_plain_files(const Schema *schema)
+{
+        return (StorageConfig) { .id = (char *) "",
+                                 .type = schema_find(schema, "dir"),
+                                 .contents = STORAGED_CONTENT_IMAGES };
+}

@@ -50,3 +50,5 @@ const char *storage_get_source(const StorageConfig *s);
 bool storage_has_same_image_dir(const StorageConfig *a, const StorageConfig *b);
 /* Whether some node may have both. */
 bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b);
+/* Stands for the place of a file that is on no storage. It has no type if that of directories is missing. */
+StorageConfig storage_of_plain_files(const Schema *schema);

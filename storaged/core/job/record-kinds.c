@@ -102,6 +102,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                .required = KEYS("guest", "uuid", "state", "source", "target"),
                                .remedy = "make sure that only one node has its guest, then remove it",
                                WORK("guest-migration", work_of_migration) },
+        [RECORD_EXPORT] = { .place = RECORD_IN_RUN, .path = "guest-exports/*", .flags = RECORD_OPAQUE },
         [RECORD_AUTOSTART] = { .place = RECORD_IN_RUN, .path = "autostart.json", .flags = RECORD_DISPOSABLE },
         [RECORD_DEFINITIONS] = { .path = OURS "definitions/*.json",
                                  .flags = RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_CLUSTER_ONLY,

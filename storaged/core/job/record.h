@@ -29,6 +29,7 @@ enum record_kind {
         RECORD_UNLEASED_GUESTS,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
+        RECORD_EXPORT,
         RECORD_DEFINITIONS,
         RECORD_DOMAIN,
         RECORD_RUNNING,

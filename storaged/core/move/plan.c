@@ -640,10 +640,7 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        /* A file is planned like a volume in a directory. */
-        const StorageConfig outside = { .id = (char *) "",
-                                        .type = schema_find(c->schema, "dir"),
-                                        .contents = STORAGED_CONTENT_IMAGES };
+        const StorageConfig outside = storage_of_plain_files(c->schema);
         PlanFacts f = { .spec = spec,
                         .here = c->node,
                         .source = source,

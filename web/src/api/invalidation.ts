@@ -9,7 +9,7 @@ const STALE_AFTER = {
   cluster: ALL,
   storage: /^\/storage|\/storages?$|\/doctor$|^\/cluster\/(problems|resources|lun)/,
   status: /^\/nodes\/.+\/(storage|workers)$/,
-  volume: /\/(content|snapshot|holders|uses|moves)$|^\/cluster\/migrate$/,
+  volume: /\/(content|snapshot|holders|uses|moves|guests)$|^\/cluster\/migrate$/,
   task: /\/tasks|^\/cluster\/(lun-setups|separate)/,
   lun: /\/(luns|ports|multipath|doctor|problems)\b/,
   locks: /\/locks$/,

@@ -23,3 +23,13 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
                 return -ENOMEM;
         return str_eq(op, "resume") && str_eq(status, json_get_string(args, "from")) ? domain_resume(domain, err) : 0;
 }
+
+bool control_freeze(virDomain *domain)
+{
+        return virDomainFSFreeze(domain, NULL, 0, 0) > 0;
+}
+
+int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
+{
+        return virDomainFSThaw(domain, NULL, 0, 0) < 0 && is_frozen ? domain_fail("thaw it", err) : 0;
+}

@@ -13,6 +13,7 @@
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/event.h"
+#include "helpers/guest/libvirt/export.h"
 #include "helpers/guest/libvirt/fill.h"
 #include "helpers/guest/libvirt/firmware.h"
 #include "helpers/guest/libvirt/fit.h"
@@ -155,6 +156,9 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         if (str_skip(op, "stack-"))
                 return stack_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "stack-"), args,
                                            ret, err);
+        if (str_skip(op, "export-"))
+                return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
+                                            ret, err);
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);

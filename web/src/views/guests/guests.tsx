@@ -1,6 +1,7 @@
 import { Link } from 'wouter';
-import { ApiError, path, request, useCluster, useObstacle } from '../../api';
-import type { Schema } from '../../api/types';
+import { ApiError, path, request, useApi, useCluster, useObstacle } from '../../api';
+import { session } from '../../api/session';
+import type { Definition, Schema } from '../../api/types';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
@@ -19,6 +20,7 @@ import { PageSection } from '../../pf';
 import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
 import { Disks, disksOf, storageOf } from './disks';
+import { importForm, moveForm, powerForms } from './forms';
 import { Migrate } from './migrate';
 import { aclPathOf, type Guest, labelOf, useGuests } from './queries';
 import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
@@ -102,11 +104,21 @@ const migrateAllForm = (nodes: string[]): FormSpec => ({
   run: (params, { node = '' }) => request('POST', path`/nodes/${node}/migrateall`, params),
 });
 
+/** The storages that disks can be brought to. Paths are root's alone, so other users have none. */
+function useTargets() {
+  const { data = [] } = useApi<Definition[]>('/storage');
+  if (session.get()?.user !== 'root@pam') return [];
+  return data
+    .filter(({ disable, content }) => !disable && content?.includes('images'))
+    .map(({ storage }) => storage);
+}
+
 function GuestTable({ guests }: { guests?: Guest[] }) {
   const obstacle = useObstacle();
   const alone = useCluster().nodes.length < 2 ? t('alone') : undefined;
   const { data: resources } = useResources();
   const addResource = useAddResource();
+  const targets = useTargets();
   const [text] = useQueryParam('q');
   const [open, setOpen] = useQueryParam('open');
   const isUnderHa = (guest: Guest) => !!resourceOf(guest, resources);
@@ -130,6 +142,10 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
             addResource([guest]),
           ),
         ]),
+    ...(targets.length > 0 ? [formAction(obstacle({}), moveForm(guest, targets))] : []),
+    ...(guest.owner === 'libvirt' && !isUnderHa(guest) ? powerForms(guest) : []).map((form) =>
+      formAction(obstacle({ privilege: 'VM.PowerMgmt', path: aclPathOf(guest) }), form),
+    ),
     ...(guest.state === 'io-error'
       ? [formAction(obstacle({ privilege: 'Sys.Modify' }), resumeForm(guest))]
       : []),
@@ -173,13 +189,17 @@ export function GuestsPage() {
   const online = useCluster()
     .nodes.filter(({ online }) => online)
     .map(({ name }) => name);
-  const migrateAll = formAction(
-    useObstacle()({ privilege: 'VM.Migrate', path: '/vms' }),
-    migrateAllForm(online),
-  );
+  const obstacle = useObstacle();
+  const targets = useTargets();
+  const actions = [
+    ...(targets.length > 0 ? [formAction(obstacle({}), importForm(online, targets))] : []),
+    ...(online.length > 1
+      ? [formAction(obstacle({ privilege: 'VM.Migrate', path: '/vms' }), migrateAllForm(online))]
+      : []),
+  ];
   return (
     <>
-      <Head title={m('guests')} actions={online.length > 1 && <ActionButtons of={[migrateAll]} isMinor />}>
+      <Head title={m('guests')} actions={actions.length > 0 && <ActionButtons of={actions} isMinor />}>
         {!!guests?.length &&
           t('summary', { n: guests.filter(({ running }) => running).length, all: guests.length })}
       </Head>

@@ -2,6 +2,42 @@ import { catalogue } from '../../i18n';
 
 export const t = catalogue({
   summary: ['{n} of {all} running', '{n} von {all} laufen', '{n}/{all} 运行中', 'працює {n} з {all}'],
+  start: ['Start', 'Starten', '启动', 'Запустити'],
+  startHelp: [
+    '{name} starts on {node}.',
+    '{name} startet auf {node}.',
+    '{name} 将在 {node} 上启动。',
+    '{name} буде запущено на {node}.',
+  ],
+  shutDown: ['Shut down', 'Herunterfahren', '关机', 'Завершити роботу'],
+  shutDownHelp: [
+    '{name} is asked to shut down.',
+    '{name} wird zum Herunterfahren aufgefordert.',
+    '将请求 {name} 关机。',
+    '{name} отримає запит на завершення роботи.',
+  ],
+  switchOff: ['Switch off', 'Ausschalten', '强制关闭', 'Вимкнути'],
+  switchOffHelp: [
+    '{name} stops at once, and loses what it has not saved.',
+    '{name} stoppt sofort und verliert alles Ungespeicherte.',
+    '{name} 将立即停止，未保存的数据会丢失。',
+    '{name} зупиниться негайно і втратить незбережені дані.',
+  ],
+  moveDisks: ['Move all disks', 'Alle Disks verschieben', '移动所有磁盘', 'Перемістити всі диски'],
+  moveDisksHelp: [
+    'All disks of {name} move, also while it runs. The old ones are kept.',
+    'Alle Disks von {name} werden verschoben, auch im Betrieb. Die alten bleiben erhalten.',
+    '移动 {name} 的所有磁盘，运行时也可进行。旧磁盘会保留。',
+    'Усі диски {name} буде переміщено, навіть під час роботи. Старі залишаться.',
+  ],
+  importDisk: ['Import a disk', 'Disk importieren', '导入磁盘', 'Імпортувати диск'],
+  importDiskHelp: [
+    'Makes a volume of an image, a device or the disks of an OVA. The source is kept.',
+    'Macht aus einem Image, einem Gerät oder den Disks einer OVA ein Volume. Die Quelle bleibt erhalten.',
+    '将镜像、设备或 OVA 中的磁盘转为卷。源文件会保留。',
+    'Створює том з образу, пристрою або дисків OVA. Джерело зберігається.',
+  ],
+  path: ['Path', 'Pfad', '路径', 'Шлях'],
   snapshotHelp: [
     'The snapshot has all writable disks of {name}.',
     'Der Snapshot umfasst alle beschreibbaren Disks von {name}.',

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/export.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <libxml/parser.h>
+#include <limits.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/vec.h"
+#include "helpers/guest/libvirt/control.h"
+#include "helpers/guest/libvirt/disk-xml.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define SCRATCH "/var/lib/libvirt/images"
+#define OURS "storaged-export"
+#define PARTIAL ".partial"
+#define DEFINITION "domain.xml"
+#define RESERVE_BYTES (UINT64_C(1) << 30) /* more than a guest writes between two checks */
+#define STATE_MAX (128u << 20)
+
+typedef struct Export {
+        virDomain *domain;
+        const char *root, *directory;
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        json_object *args, **ret;
+        struct storaged_error *err;
+} Export;
+
+/* --- the directory */
+
+static int add_file(const Export *x, const char *name, const char *data, size_t len)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/%s" PARTIAL, x->directory, name) < 0)
+                return -ENOMEM;
+        fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd >= 0)
+                errno = ENOSPC; /* for a short write */
+        if (fd < 0 || write(fd, data, len) != (ssize_t) len || fsync(fd) < 0)
+                return error_set(x->err, -errno, "can't write %s: %m", path);
+        return 0;
+}
+
+static int add_copy(const Export *x, const char *from, const char *name)
+{
+        AUTO(freep) char *data = NULL;
+        size_t len = 0;
+        int r = fs_read_file(from, STATE_MAX, &data, &len);
+
+        return r < 0 ? error_set(x->err, r, "can't read %s: %s", from, strerror(-r)) : add_file(x, name, data, len);
+}
+
+static int add_firmware(const Export *x, xmlDoc *doc)
+{
+        xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
+        AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram), *copy = NULL, *pattern = NULL;
+        AUTO(globfree) glob_t states = { 0 };
+        int r = str_printf(&copy, "%s/nvram", x->directory)
+                        ?: str_printf(&pattern, "%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
+
+        if (r >= 0 && glob(pattern, 0, NULL, &states) == 0)
+                r = add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1);
+        if (r < 0 || !nvram)
+                return r;
+        r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", "nvram");
+        (void) xmlUnsetProp(nvram, BAD_CAST "type");
+        xmlNodeSetContent(nvram, NULL);
+        return r < 0 || xmlAddChild(nvram, xmlNewText(BAD_CAST copy)) ? r : -ENOMEM;
+}
+
+static int add_disk(const Export *x, xmlNode *disk)
+{
+        const char *target = xml_get(xml_child(disk, "target"), "dev") ?: "";
+        AUTO(freep) char *path = NULL;
+        AUTO_JSON *copy = str_printf(&path, "%s/%s.qcow2", x->directory, target) < 0
+                                  ? NULL
+                                  : TEXTS("path", path, "format", "qcow2");
+
+        if (!copy || json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target) < 0)
+                return -ENOMEM;
+        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || xml_child(disk, "encryption") ||
+            xml_child(xml_child(disk, "source"), "encryption"))
+                return error_set(x->err, -EOPNOTSUPP,
+                                 "its disk %s is encrypted, shared or passed through: back it up from inside the guest",
+                                 target);
+        return disk_xml_set_source(NULL, disk, copy, x->err) ?: add_file(x, strrchr(path, '/') + 1, "", 0);
+}
+
+static int op_discard(const Export *x)
+{
+        AUTO(closep) int dir = open(x->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) fs_list_dir(x->directory, &names);
+        VEC_EACH (name, &names)
+                if (str_ends_with(*name, PARTIAL))
+                        (void) unlinkat(dir, *name, 0);
+        return 0;
+}
+
+static int op_prepare(const Export *x)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *text = NULL;
+        int r = mkdir(x->directory, 0755) < 0 && errno != EEXIST ? -errno : fs_list_dir(x->directory, &names);
+
+        if (r < 0)
+                return error_set(x->err, r, "can't write %s: %s", x->directory, strerror(-r));
+        if (names.n > 0)
+                return error_set(x->err, -ENOTEMPTY, "%s is not empty: choose a new directory", x->directory);
+        *x->ret = json_object_new_object();
+        r = domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err);
+        DISK_EACH (disk, doc)
+                if (r >= 0 && xml_child(disk, "source") && !xml_child(disk, "readonly"))
+                        r = add_disk(x, disk);
+        r = r ?: add_firmware(x, doc);
+        if (r >= 0)
+                r = (text = xml_to_text(doc)) ? add_file(x, DEFINITION, text, strlen(text)) : -ENOMEM;
+        if (r < 0 && r != -EEXIST) /* then they are those of another export */
+                (void) op_discard(x);
+        return r;
+}
+
+static bool publish(int dir, const char *partial)
+{
+        AUTO(freep) char *name = strndup(partial, strlen(partial) - strlen(PARTIAL));
+        AUTO(closep) int fd = openat(dir, partial, O_RDONLY | O_CLOEXEC);
+
+        return name && fd >= 0 && fsync(fd) == 0 && renameat(dir, partial, dir, name) == 0 &&
+               (fsync(dir) == 0 || errno == EINVAL);
+}
+
+static int op_commit(const Export *x)
+{
+        AUTO(closep) int dir = open(x->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        bool is_done = dir >= 0 && fs_list_dir(x->directory, &names) >= 0;
+
+        VEC_EACH (name, &names)
+                if (is_done && str_ends_with(*name, PARTIAL) && !str_skip(*name, DEFINITION))
+                        is_done = publish(dir, *name);
+        return is_done && publish(dir, DEFINITION PARTIAL)
+                       ? 0
+                       : error_set(x->err, -EIO, "can't write %s: %m", x->directory);
+}
+
+/* --- libvirt's backup */
+
+static int op_check(const Export *x)
+{
+        char path[PATH_MAX];
+        struct statvfs space;
+
+        (void) snprintf(path, sizeof(path), "%s" SCRATCH, x->root);
+        if (statvfs(path, &space) < 0)
+                return error_set(x->err, -errno, "can't read %s: %m", path);
+        if ((uint64_t) space.f_bavail * space.f_frsize >= RESERVE_BYTES)
+                return 0;
+        return error_set(x->err, -ENOSPC,
+                         "%s has less than 1 GiB left for what the guest overwrites during the export: make room there",
+                         path);
+}
+
+static bool describe_disk(const Export *x, const char *target, xmlNode *list)
+{
+        xmlNode *disk = xml_add(list, "disk");
+        AUTO(freep) char *path = NULL;
+
+        if (str_printf(&path, "%s" SCRATCH "/" OURS "-%s-%s.qcow2", x->root, x->uuid, target) < 0)
+                return false;
+        (void) unlink(path); /* a power cut leaves it, and libvirt refuses one that is in its way */
+        return xml_set(disk, "name", target) && xml_set(disk, "type", "file") &&
+               xml_set(xml_add(disk, "scratch"), "file", path);
+}
+
+/* AppArmor and SELinux let QEMU create a socket in the guest's private directory. */
+static int name_socket(const Export *x, char **ret)
+{
+        AUTO(globfree) glob_t found = { 0 };
+        char pattern[PATH_MAX];
+
+        (void) snprintf(pattern, sizeof(pattern), "%s/var/lib/libvirt/qemu/domain-%u-%.20s*", x->root,
+                        virDomainGetID(x->domain), virDomainGetName(x->domain));
+        if (glob(pattern, 0, NULL, &found) != 0)
+                return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
+        return str_printf(ret, "%s/nbd", found.gl_pathv[0]);
+}
+
+static int op_begin(const Export *x)
+{
+        AUTO(xmlFreeDocp)
+        xmlDoc *doc = xmlReadDoc(BAD_CAST "<domainbackup mode='pull'><server transport='unix'/><disks/></domainbackup>",
+                                 NULL, NULL, 0);
+        AUTO(freep) char *socket = NULL, *text = NULL;
+        int r = op_check(x) ?: name_socket(x, &socket);
+        bool is_frozen;
+
+        JSON_EACH (target, json_get(x->args, "disks"))
+                if (r >= 0 &&
+                    !describe_disk(x, json_object_get_string(target), xml_child(xmlDocGetRootElement(doc), "disks")))
+                        r = -ENOMEM;
+        if (r < 0 || !xml_set(xml_child(xmlDocGetRootElement(doc), "server"), "socket", socket + strlen(x->root)) ||
+            !(text = xml_to_text(doc)))
+                return r ?: -ENOMEM;
+        is_frozen = control_freeze(x->domain);
+        r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
+        r = control_thaw(x->domain, is_frozen, x->err) ?: r;
+        *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
+        return r;
+}
+
+static int op_end(const Export *x)
+{
+        AUTO(freep) char *backup = virDomainBackupGetXMLDesc(x->domain, 0);
+
+        if (backup && strstr(backup, "/" OURS "-") && virDomainAbortJob(x->domain) < 0)
+                return domain_fail("end it", x->err);
+        return json_get(x->args, "thaw") ? control_thaw(x->domain, false, x->err) : 0;
+}
+
+int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
+                         struct storaged_error *err)
+{
+        static const struct {
+                const char *name;
+                int (*run)(const Export *x);
+        } ops[] = {
+                { "prepare", op_prepare }, { "begin", op_begin },   { "check", op_check },
+                { "end", op_end },         { "commit", op_commit }, { "discard", op_discard },
+        };
+        Export x = { domain, root, json_get_string(args, "directory") ?: "", .args = args, .ret = ret, .err = err };
+
+        if (virDomainGetUUIDString(domain, x.uuid) < 0)
+                return domain_fail("read the state", err);
+        for (size_t i = 0; i < ELEMENTSOF(ops); i++)
+                if (str_eq(ops[i].name, op))
+                        return ops[i].run(&x);
+        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The steps of core/guest/export.c, "export-NAME". Those with * use the argument "directory", and may hang with it.
+ *
+ *   prepare*  creates the files, each named NAME.partial → {"disks": their targets}
+ *   begin     starts a backup of those "disks" in pull mode → {"socket", "frozen"}
+ *   check     fails if its scratch files are about to fill their file system
+ *   end       ends that backup, and no other. With "thaw" it also thaws the guest
+ *   commit*   gives the files their names, the definition last
+ *   discard*  removes them
+ */
+#include "helpers/guest/libvirt/domain.h"
+
+int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
+                         struct storaged_error *err);

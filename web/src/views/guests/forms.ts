@@ -1,0 +1,56 @@
+// Starting and stopping guests, and bringing disks onto a storage.
+import { path, request } from '../../api';
+import { word } from '../../i18n/words';
+import { type FormSpec, m, oneOf } from '../../parts/manage';
+import { type Guest, labelOf } from './queries';
+import { t } from './texts';
+
+export function powerForms(guest: Guest): FormSpec[] {
+  const { node, id } = guest;
+  const name = labelOf(guest);
+  if (!guest.running)
+    return [
+      {
+        title: t('start'),
+        intro: t('startHelp', { name, node }),
+        run: () => request('POST', path`/nodes/${node}/qemu/${id}/status/start`),
+      },
+    ];
+  return [
+    {
+      title: t('shutDown'),
+      intro: t('shutDownHelp', { name }),
+      run: () => request('POST', path`/nodes/${node}/qemu/${id}/status/shutdown`),
+    },
+    {
+      title: t('switchOff'),
+      intro: t('switchOffHelp', { name }),
+      run: () => request('POST', path`/nodes/${node}/qemu/${id}/status/stop`),
+    },
+  ];
+}
+
+const targetField = (storages: string[]) => ({
+  name: 'target-storage',
+  label: m('target'),
+  options: oneOf(storages),
+  isRequired: true,
+});
+
+export const moveForm = (guest: Guest, storages: string[]): FormSpec => ({
+  title: t('moveDisks'),
+  intro: t('moveDisksHelp', { name: labelOf(guest) }),
+  fields: [targetField(storages)],
+  run: (params) => request('POST', path`/nodes/${guest.node}/move`, { ...params, guest: guest.id }),
+});
+
+export const importForm = (nodes: string[], storages: string[]): FormSpec => ({
+  title: t('importDisk'),
+  intro: t('importDiskHelp'),
+  fields: [
+    { name: 'node', label: word('node'), options: oneOf(nodes), isRequired: true, isLocal: true },
+    { name: 'file', label: t('path'), isRequired: true },
+    targetField(storages),
+  ],
+  run: (params, { node = '' }) => request('POST', path`/nodes/${node}/move`, params),
+});
