@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "sim.h"
 
+#include "base/macro.h"
+
 #define CHAOS_USEC SECONDS(240)
 #define START_ORDERS 3
 #define STARTS_USEC SECONDS(15) /* for all guests, in their order */
 
 const char *const mutant_names[MUTANT_MAX] = {
-        "none",      "no-wait",      "no-pause",   "cached-quorum", "thaw-unasked",
-        "no-number", "timers-first", "stale-thaw", "no-fence",      "no-reset",
-        "unguarded", "no-target",    "any-quorum", "all-fit",       "endless-order",
+        "none",         "no-wait",    "no-pause",      "cached-quorum", "thaw-unasked", "no-number",
+        "timers-first", "stale-thaw", "no-fence",      "no-reset",      "unguarded",    "no-target",
+        "any-quorum",   "all-fit",    "endless-order", "no-proxy",      "all-votes",
 };
 
 typedef struct Sim {
@@ -264,10 +266,14 @@ static void interrupt(Sim *s, int node)
         static const enum fault faults[] = { FAULT_STORAGED_STALLS, FAULT_MANAGER_STALLS, FAULT_ISOLATED,
                                              FAULT_ANSWERS_LOST };
 
-        if (one_in(s, 2))
+        if (one_in(s, 2)) {
                 kill_storaged(s, node);
-        else
+        } else if (one_in(s, 4)) { /* another manager works until this one writes its old decision */
+                world_set_fault(s->w, node, FAULT_MANAGER_STALLS, roll_late_end(s));
+                world_set_fault(s->w, node, FAULT_MANAGER_STOPPED, roll_late_end(s));
+        } else {
                 world_set_fault(s->w, node, faults[roll(s, 4)], roll_end(s));
+        }
 }
 
 /* The target has resumed the guest, and the source is lost before it has reported that. */
@@ -341,28 +347,66 @@ static void run_for(World *w, uint64_t usec)
                 world_tick(w);
 }
 
-/* One lasting fault in a cluster at rest: a node dies, or all guests crash while its starts hang. */
+/* --- lasting faults in a cluster at rest. Each returns the time that it may take until the guests are started. */
+
+static uint64_t cut_power(World *w, int node)
+{
+        world_power_off(w, node);
+        return w->detect_usec + SECONDS(w->watchdog_s + HA_PROOF_MARGIN_S);
+}
+
+static uint64_t crash_while_starts_hang(World *w, int node)
+{
+        VEC_EACH (g, &w->guests)
+                world_crash_guest(w, g);
+        world_set_fault(w, node, FAULT_STARTS_HANG, FOR_EVER);
+        return SECONDS(HA_START_ORDER_S * START_ORDERS);
+}
+
+/* The split lasts until the guests are paused, and ends before a reset. */
+static uint64_t split_with_full_disk(World *w, int node)
+{
+        const uint64_t usec = SECONDS(w->watchdog_s - HA_PAUSE_LEAD_S);
+
+        world_set_fault(w, node, FAULT_DISK_FULL, FOR_EVER);
+        for (int i = 0; i < w->n_nodes; i++)
+                world_set_fault(w, i, FAULT_ISOLATED, w->now + usec);
+        return usec;
+}
+
+static uint64_t lose_all_others(World *w, int node)
+{
+        for (int i = 0; i < w->n_nodes; i++)
+                if (i != node)
+                        world_power_off(w, i);
+        run_for(w, SECONDS(2 * w->watchdog_s));
+        world_power_on(w, node); /* it may have been reset */
+        w->is_quorum_lowered = true;
+        run_for(w, STARTS_USEC);
+        for (int i = 0; i < w->n_nodes; i++) {
+                AUTO(ha_decision_deinit) HaDecision d = { 0 };
+
+                if (i != node && ha_command_confirm_off(world_look(w, node), i, &d, NULL) == 0)
+                        world_write(w, &d);
+        }
+        return 0;
+}
+
 static void check_liveness(Sim *s)
 {
+        static uint64_t (*const faults[])(World *w, int node) = { cut_power, crash_while_starts_hang,
+                                                                  split_with_full_disk, lose_all_others };
         World *w = s->w;
         int node = roll(s, w->n_nodes);
-        bool hangs = one_in(s, 2);
         unsigned watched = 0;
 
         run_for(w, SECONDS(HA_STABLE_S));
         VEC_EACH (g, &w->guests) {
                 g->starts.times = g->moves.times = g->blocked_starts = 0;
                 watched |= (unsigned) (world_find_running(w, g) != HA_NONE) << (g - w->guests.items);
-                if (hangs)
-                        world_crash_guest(w, g);
         }
         w->stay_off = true;
-        if (hangs)
-                world_set_fault(w, node, FAULT_STARTS_HANG, FOR_EVER);
-        else
-                world_power_off(w, node);
-        run_for(w, STARTS_USEC + (hangs ? SECONDS(HA_START_ORDER_S * START_ORDERS)
-                                        : w->detect_usec + SECONDS(w->watchdog_s + HA_PROOF_MARGIN_S)));
+        run_for(w, STARTS_USEC + faults[roll(s, ELEMENTSOF(faults))](w, node));
         VEC_EACH (g, &w->guests)
                 if (watched & 1U << (g - w->guests.items))
                         world_check_recovered(w, g);
@@ -383,8 +427,7 @@ SimResult sim_run(uint64_t seed, enum mutant mutant, bool is_verbose)
                 world_power_on(w, i);
         run_chaos(&s);
         heal(w);
-        if (one_in(&s, 3))
-                check_liveness(&s);
+        check_liveness(&s);
         result = (SimResult) { .broken = w->broken, .failovers = w->failovers, .moves = w->moves, .kills = s.kills };
         memcpy(result.complaint, w->complaint, sizeof(result.complaint));
         for (int i = 0; i < w->n_nodes; i++)

@@ -72,11 +72,11 @@ static HaGuardFacts get_guard_facts(const World *w, int node)
 void world_run_guard(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
-        const uint32_t majority = (uint32_t) w->n_nodes / 2 + 1;
+        const uint32_t majority = world_get_majority(w, node);
         const bool is_forced = world_has_fault(w, node, FAULT_QUORUM_FORCED);
         const PulseBeat beat = { .is_quorate = n->is_called_quorate || is_forced,
                                  .votes = (uint32_t) __builtin_popcountll(n->ring),
-                                 .threshold = is_forced ? 1 : majority };
+                                 .threshold = is_forced || w->is_quorum_lowered ? 1 : majority };
         HaGuardFacts facts;
         HaGuardVerdict verdict;
 
@@ -221,10 +221,15 @@ static bool is_being_sent(const World *w, const WorldGuest *g, int node)
         return false;
 }
 
+static HaLocal describe(const Copy *c)
+{
+        return (HaLocal) { c->state, c->is_defined, c->work != HA_STEP_WAIT, c->report.order };
+}
+
 static void take_step(World *w, WorldGuest *g, int node)
 {
         Copy *c = &g->copies[node];
-        const HaLocal local = { c->state, c->is_defined, c->work != HA_STEP_WAIT, c->report.order };
+        const HaLocal local = describe(c);
         enum ha_step step = ha_agent_next(&g->record, &w->nodes[node].record, node, &local);
 
         if (step == HA_STEP_WAIT)
@@ -298,6 +303,24 @@ static bool has_paused_guests(const World *w, int node)
         return false;
 }
 
+static bool needs_watchdog(const World *w, int node)
+{
+        VEC_EACH (g, &w->guests) {
+                const HaLocal local = describe(&g->copies[node]);
+
+                if (ha_needs_watchdog(&g->record, node, &local))
+                        return true;
+        }
+        return false;
+}
+
+static void stand_by(World *w, WorldNode *n)
+{
+        ha_node_stand_by(&n->record);
+        n->guard.timeout_s = 0;
+        world_note(w, "%s is on standby", n->name);
+}
+
 /* False: it is not in a state to run guests. */
 static bool join(World *w, int node)
 {
@@ -307,8 +330,16 @@ static bool join(World *w, int node)
         char boot_id[16];
         enum ha_join result;
 
-        if (n->has_joined && !n->guard.is_paused && n->record.state == HA_NODE_UP && n->record.watchdog_s == watchdog_s)
-                return true;
+        if (n->has_joined && !n->guard.is_paused && n->record.state == HA_NODE_UP) {
+                bool is_empty = watchdog_s > 0 && !needs_watchdog(w, node);
+
+                if (is_empty && n->record.watchdog_s > 0)
+                        stand_by(w, n);
+                if (n->record.is_on_standby ? is_empty : n->record.watchdog_s == watchdog_s)
+                        return true;
+        }
+        if (w->mutant == MUTANT_NO_PROXY && world_has_fault(w, node, FAULT_DISK_FULL))
+                return false;
         if (n->guard.timeout_s < watchdog_s) {
                 n->guard.timeout_s = watchdog_s;
                 n->fed_usec = w->now;

@@ -172,11 +172,23 @@ void world_check_recovered(World *w, const WorldGuest *g)
                                     w->names[i], ha_reason_names[g->status.reason]);
 }
 
+static bool has_guest(const World *w, int node)
+{
+        VEC_EACH (g, &w->guests)
+                if (is_managed(g) &&
+                    (g->copies[node].state != HA_COPY_NONE || (g->record.owner == node && !g->record.is_guarded)))
+                        return true;
+        return false;
+}
+
 void world_check_rest(World *w, bool is_healed)
 {
         for (int i = 0; i < w->n_nodes && is_healed; i++)
                 if (w->nodes[i].record.state != HA_NODE_UP || w->nodes[i].guard.is_paused)
                         world_break(w, 5, "%s has not come up again", w->names[i]);
+        for (int i = 0; i < w->n_nodes && is_healed; i++)
+                if (w->nodes[i].guard.timeout_s > 0 && !has_guest(w, i))
+                        world_break(w, 5, "%s has no guest, but its watchdog is armed", w->names[i]);
         if (world_find_manager(w) == HA_NONE)
                 return;
         VEC_EACH (g, &w->guests) {

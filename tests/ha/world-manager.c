@@ -324,14 +324,14 @@ static bool is_in_charge(const World *w, int node)
 {
         HaNodeSet members = w->nodes[node].view.members, alive = 0, fenced = 0, claiming = 0;
 
-        if (!world_is_majority(w, members))
+        if ((uint32_t) __builtin_popcountll(members) < world_get_majority(w, node))
                 return false;
         for (int i = 0; i < w->n_storages; i++)
                 fenced |= w->storages[i].fenced;
         HA_EACH_NODE (i, members) {
                 claiming |= w->nodes[i].manager.since_usec > 0 ? ha_node_bit(i) : 0;
                 if (!world_has_fault(w, i, FAULT_STORAGED_DEAD) && !world_has_fault(w, i, FAULT_MANAGER_STOPPED) &&
-                    !world_has_fault(w, i, FAULT_FILES_FAIL))
+                    !world_has_fault(w, i, FAULT_FILES_FAIL) && !world_has_fault(w, i, FAULT_DISK_FULL))
                         alive |= ha_node_bit(i);
         }
         return ha_elect(alive, fenced, claiming) == node;

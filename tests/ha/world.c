@@ -139,7 +139,7 @@ void world_set_fault(World *w, int node, enum fault fault, uint64_t until_usec)
                 "is isolated",           "Corosync hangs",       "the guard stalls",       "storaged stalls",
                 "storaged is dead",      "the manager stalls",   "the manager is stopped", "events are late",
                 "answers are lost",      "files fail",           "pausing fails",          "its fence fails",
-                "its power agent fails", "its quorum is forced", "its starts hang",
+                "its power agent fails", "its quorum is forced", "its starts hang",        "its disk is full",
         };
 
         w->nodes[node].faults[fault] = until_usec;
@@ -204,9 +204,19 @@ static void run_hardware(World *w, int node)
 
 /* --- Corosync */
 
-bool world_is_majority(const World *w, HaNodeSet set)
+bool world_is_quorate(const World *w, HaNodeSet set)
 {
-        return 2 * __builtin_popcountll(set) > w->n_nodes;
+        return 2 * __builtin_popcountll(set) > w->n_nodes || w->is_quorum_lowered;
+}
+
+/* The world has one copy of the files, which a node without quorum can't know. */
+uint32_t world_get_majority(const World *w, int node)
+{
+        uint32_t votes = (uint32_t) w->n_nodes;
+
+        for (int i = 0; i < w->n_nodes && world_has_files(w, node) && w->mutant != MUTANT_ALL_VOTES; i++)
+                votes -= !(w->nodes[node].ring & ha_node_bit(i)) && ha_node_is_confirmed_off(&w->nodes[i].record);
+        return votes / 2 + 1;
 }
 
 bool world_has_files(const World *w, int node)
@@ -221,7 +231,7 @@ bool world_answers(const World *w, int node, int asker)
         const WorldNode *n = &w->nodes[node];
 
         return n->has_joined && n->ring & ha_node_bit(asker) && !n->stopping_usec &&
-               !world_has_fault(w, node, FAULT_STORAGED_DEAD);
+               !world_has_fault(w, node, FAULT_STORAGED_DEAD) && !world_has_fault(w, node, FAULT_DISK_FULL);
 }
 
 static bool runs_corosync(const World *w, int node)
@@ -267,7 +277,7 @@ static void install_rings(World *w, const HaNodeSet *rings)
 
         for (int i = 0; i < w->n_nodes; i++) {
                 WorldNode *n = &w->nodes[i];
-                bool is_quorate = runs_corosync(w, i) && world_is_majority(w, rings[i]);
+                bool is_quorate = runs_corosync(w, i) && world_is_quorate(w, rings[i]);
 
                 if (n->ring != rings[i])
                         world_note(w, "%s is in the ring %#lx", n->name, (unsigned long) rings[i]);
@@ -305,8 +315,8 @@ static void run_corosync(World *w)
                         world_note(w, "%s: its ring %s", n->name, is_whole ? "works" : "stands still");
                 n->is_whole = is_whole;
                 if (runs_corosync(w, i))
-                        n->is_called_quorate = world_is_majority(w, n->ring);
-                if (!n->is_on || !world_is_majority(w, n->ring))
+                        n->is_called_quorate = world_is_quorate(w, n->ring);
+                if (!n->is_on || !world_is_quorate(w, n->ring))
                         n->out_usec = w->now;
                 is_different |= n->ring != rings[i];
                 is_broken |= n->ring & ~rings[i];

@@ -33,6 +33,8 @@ enum mutant {
         /* These only keep guests down. */
         MUTANT_ALL_FIT,       /* the manager ignores the nodes' checks */
         MUTANT_ENDLESS_ORDER, /* a start that hangs holds up the later ones for ever */
+        MUTANT_NO_PROXY,      /* no other node writes the join of one whose disk is full */
+        MUTANT_ALL_VOTES,     /* a majority also needs the votes of the nodes that are confirmed off */
         MUTANT_MAX,
 };
 
@@ -53,6 +55,7 @@ enum fault {
         FAULT_POWER_AGENT_FAILS,
         FAULT_QUORUM_FORCED, /* only its guard sees that: the world has one copy of the files */
         FAULT_STARTS_HANG,
+        FAULT_DISK_FULL, /* its storaged does not answer, and joins through another node */
         FAULT_MAX,
 };
 
@@ -156,6 +159,7 @@ typedef struct World {
         uint64_t detect_usec, power_agent_usec;
         bool stay_off;             /* nodes that were fenced or reset */
         bool are_watchdogs_broken; /* then only a storage that can fence promises anything */
+        bool is_quorum_lowered;    /* by `pvecm expected 1` on the last node */
         enum mutant mutant;
         bool is_verbose;
 
@@ -209,7 +213,9 @@ void world_set_fault(World *w, int node, enum fault fault, uint64_t until_usec);
 void world_power_on(World *w, int node);
 void world_power_off(World *w, int node);
 void world_shut_down(World *w, int node, bool reboots);
-bool world_is_majority(const World *w, HaNodeSet set);
+bool world_is_quorate(const World *w, HaNodeSet set);
+/* The votes that guard, agent and manager of that node ask for. */
+uint32_t world_get_majority(const World *w, int node);
 /* Whether it can read and write the cluster's files. */
 bool world_has_files(const World *w, int node);
 /* Whether the storaged of `node` answers that of `asker`. */

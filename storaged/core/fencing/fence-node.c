@@ -67,7 +67,7 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        bool is_known = job_held_volumes(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
+        bool is_known = job_held_or_damaged(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
         bool are_guests_known = job_read_configs(j, node, &guests, &why) >= 0;
         const Config *config = job_get_core(j)->config;
 

@@ -97,7 +97,7 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
         if (r < 0 || store.policy.n_resources == 0)
                 return r;
         node = ha_policy_find_node(&store.policy, plan->node);
-        if (store.mode == HA_ARMED && node != HA_NONE && store.nodes[node].watchdog_s > 0)
+        if (store.mode == HA_ARMED && node != HA_NONE && ha_node_is_guarded(&store.nodes[node]))
                 finding_add(plan, fencing, "HA would fence node '%s' when it leaves", plan->node);
         r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {

@@ -14,6 +14,7 @@
 typedef struct Search {
         held_fn fn;
         void *userdata;
+        const char *suspect; /* the node that counts as the holder of a damaged lease; or NULL */
 } Search;
 
 static int call_for_holders(json_object *record, const char *name, held_fn fn, void *userdata)
@@ -30,7 +31,11 @@ static int read_lease(const Paths *p, const Search *s, const char *name)
 {
         AUTO_JSON *record = NULL;
         int r = record_load(p, RECORD_LEASE, name, &record, NULL);
+        AUTO(freep) char *volid = NULL;
 
+        if (r == -EBADMSG && s->suspect)
+                return str_printf(&volid, "%.*s:unknown", (int) strcspn(name, "/"), name)
+                               ?: s->fn(s->userdata, s->suspect, volid);
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;
         return call_for_holders(record, name, s->fn, s->userdata);
@@ -105,6 +110,12 @@ static int add_if_held(void *userdata, const char *node, const char *volume)
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         return job_each_held_volume(j, add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, err);
+}
+
+int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        return job_aside(j, search, &(Search) { add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, node },
+                         err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)

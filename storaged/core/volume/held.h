@@ -5,7 +5,9 @@
 
 /* Appends the ids of its volumes on shared storages. */
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err);
-/* The same of all nodes but `others`. */
+/* The same, and STORAGE:unknown for each storage with a damaged lease, which may be that node's. */
+int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err);
+/* The volumes of all nodes but `others`. */
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);
 
 /* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */

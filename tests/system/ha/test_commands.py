@@ -56,6 +56,7 @@ class Commands(HaCase):
 
     def set_up(self):
         self.assertEqual((self.node_states(), self.doctor()), ([None] * 3, {}))
+        self.as_printed("fencing set")
         self.assertIn("install it on all nodes", self.ha("add", "unit:web", check=False).err)
         for name, node in (("web", self.n1), ("db", self.n2)):
             self.as_printed(f"add vm:{name}", "--volumes", self.make_idle_unit(name))
@@ -63,7 +64,8 @@ class Commands(HaCase):
             if self.running(name) != [node]:
                 self.ha("relocate", f"unit:{name}", node.name)
             self.wait_started(name, node)
-        self.wait_status(r"\Aquorum OK\nmaster n\d \(active, .*\)\nfencing armed\n(lrm n\d \(active, watchdog active, .*\)\n){3}(service .*\n){2}\Z")
+        self.wait_status(r"\Aquorum OK\nmaster n\d \(active, .*\)\nfencing armed\n(lrm n\d \(active, watchdog active, .*\)\n){2}"
+                         r"lrm n3 \(active, watchdog standby, .*\)\n(service .*\n){2}\Z")
         self.assertIn("service unit:web (n1, started)", self.as_printed("status").out)
         self.assertIn('"master_node"', self.ha("status", "--verbose").out)
         self.assertIn("Any one node may fail; its guests restart in about 18 s.\n", self.as_printed("plan").out)

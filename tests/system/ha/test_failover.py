@@ -168,8 +168,7 @@ class Faults(Case):
         self.add_guests(has_volume=False, web=self.n1)
         pid = self.n1.pid_of("web")
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 5\n")
-        self.wait_within(lambda: all(5 < self.node_record(n).get("watchdog", 0) < self.watchdog_s for n in self.nodes),
-                         "all use the shortest that is safe", 20)
+        self.wait_within(lambda: 5 < self.node_record(self.n1).get("watchdog", 0) < self.watchdog_s, "n1 uses the shortest that is safe", 20)
         for n in self.nodes:
             n.stop_network()
         self.wait(lambda: not self.running("web"), "the guest is paused")
@@ -324,17 +323,48 @@ class Outages(Case):
         self.wait_runs("web", self.n3)
         self.assertEqual((self.wait_runs("db", self.n3).pid_of("db"), self.resets), (pid, []))
 
-    def test_a_lost_node_is_left_alone_if_nobody_waits_for_it(self):
+    def wait_standby(self, *nodes):
+        self.wait(lambda: all(self.node_record(n).get("standby") and n.watchdog.read_bytes().endswith(b"V") for n in nodes), "they are disarmed")
+
+    def test_a_lost_node_without_ha_guests_is_left_alone_and_keeps_its_volumes(self):
         self.add_guests(web=self.n1)
-        self.wait_fenceable(self.n3)
+        volume = self.n3.d.alloc("shared", 200, size="1M")
+        self.n3.d.pvesm("activate", volume)
+        self.n2.d.stop()
+        self.n2.start("--gone-after", str(self.watchdog_s))
+        self.wait_standby(self.n2, self.n3)
         self.n3.wait_unlocked()
         self.n3.stop_network()
         self.wait(lambda: self.n1.online() == ["n1", "n2"], "n3 is lost")
-        size, number = self.n1.watchdog.stat().st_size, self.node_record(self.n3)["number"]
+        size = self.n1.watchdog.stat().st_size
         self.wait(lambda: self.n1.watchdog.stat().st_size > size + 4 * (self.watchdog_s + 4), "the time of a failover has passed")
+        self.cli_refused(self.n2.d.pvesm("activate", volume, "--force", check=False), text="does not reset a node without HA guests")
         self.n3.start_network()
-        self.wait(lambda: self.node_record(self.n3).get("number", 0) > number, "n3 has joined again")
+        self.wait(lambda: self.n1.d.pvesm("ha", "relocate", "unit:web", "n3", check=False).rc == 0, "n3 is back")
+        self.wait_runs("web", self.n3)
+        self.assertEqual((self.node_record(self.n3)["watchdog"], self.n3.watchdog.read_bytes()[-1:]), (self.watchdog_s, b"k"))
+        self.wait_standby(self.n1)
         self.assertEqual((self.node_record(self.n3).get("fences"), self.resets), (None, []))
+
+    def test_a_node_that_cannot_arm_its_watchdog_again_is_passed_over(self):
+        self.add_guests(web=self.n1)
+        self.ha("set", "unit:web", "--max_restart", "0", "--max_relocate", "0")
+        self.wait_standby(self.n2, self.n3)
+        self.n2.watchdog.chmod(0o4600)
+        self.n1.lose_power()
+        self.wait_runs("web", self.n3)
+        self.assertIn("resource busy", str(self.stored("reports/n2")))
+        self.n2.watchdog.chmod(0o600)
+        self.wait(lambda: "watchdog" not in str(self.stored("reports/n2")), "n2 is fit again")
+
+    def test_a_damaged_lease_may_be_that_of_any_node(self):
+        lease = Path(self.n1.pve, "priv/storaged/leases/shared/damaged")
+        lease.parent.mkdir(parents=True)
+        lease.write_text("{")
+        self.add_guests(has_volume=False, web=self.n3)
+        self.n3.stop_network()
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual(self.resets, ["n3"])
 
     def test_a_node_with_a_full_disk_thaws_its_guests(self):
         self.add_guests(has_volume=False, web=self.n3)

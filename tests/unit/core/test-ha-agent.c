@@ -94,6 +94,11 @@ static void a_lease_is_taken_only_with_a_proof(void **state)
                 assert_int_equal(ha_judge_holder(&(HaNodeRecord) { .state = rows[i].state, .proof = rows[i].proof },
                                                  rows[i].can_fence),
                                  rows[i].verdict);
+        assert_int_equal(
+                ha_judge_holder(
+                        &(HaNodeRecord) { .state = HA_NODE_DOWN, .is_on_standby = true, .proof = HA_PROOF_WATCHDOG },
+                        false),
+                HA_HOLDER_FENCED);
 }
 
 static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)

@@ -94,7 +94,7 @@ static int keep_flag(Job *j, struct storaged_error *err)
 
         if (r < 0 || !guard.is_in_charge || guard.can_be_fenced)
                 return r;
-        r = job_ha_store_load_one(j, "", &s, &none, err) ?: job_held_volumes(j, c->node, &held, err);
+        r = job_ha_store_load_one(j, "", &s, &none, err) ?: job_held_or_damaged(j, c->node, &held, err);
         if (r < 0 || !is_up(c, &s))
                 return r;
         for (size_t i = 0; i < held.n; i++) {

@@ -20,7 +20,7 @@ enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
                 return HA_HOLDER_GONE;
         if (n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE)
                 return HA_HOLDER_ASK;
-        return n->proof == HA_PROOF_WATCHDOG && can_fence ? HA_HOLDER_FENCED : HA_HOLDER_GONE;
+        return n->proof == HA_PROOF_WATCHDOG && (can_fence || n->is_on_standby) ? HA_HOLDER_FENCED : HA_HOLDER_GONE;
 }
 
 static int call(Job *j, enum volume_op op, const char *volid, json_object *args, struct storaged_error *err)

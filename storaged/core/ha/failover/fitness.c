@@ -16,6 +16,8 @@ const char *ha_fitness_get_obstacle(const Resident *r)
 {
         const HaAgent *a = r->core->ha_agent;
 
+        if (a->watchdog.code < 0)
+                return a->watchdog.text;
         return resident_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
 }
 

@@ -21,9 +21,11 @@
 #include "core/nodes/node-call.h"
 #include "core/volume/held.h"
 #include "host/guest-process.h"
+#include "wire/volname.h"
 
 #define REBOOT_TIMEOUT_S 30
 #define LINGER_USEC (120 * USEC_PER_SEC) /* less than the timeout of storaged-ha-leave.service */
+#define STANDBY_CHECK_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
 static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, struct storaged_error *err)
@@ -167,6 +169,100 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
                 "this quorum is no majority: switch the missing nodes off, and run ha-manager confirm-off for each");
 }
 
+/* --- the standby */
+
+/* 1 or 0. */
+static int holds_ha_volume(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT, asked = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = job_held_volumes(j, job_get_core(j)->node, &held, err);
+
+        VEC_EACH (volid, &held) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (r < 0 || volid_split(*volid, storage, &volname, NULL) < 0 || strlist_has(&asked, storage))
+                        continue;
+                if (strlist_adds(&asked, storage) < 0)
+                        return error_oom(err);
+                r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = storage }, &v, err);
+        }
+        VEC_EACH (ha, &v.ha_volumes)
+                VEC_EACH (volid, &held)
+                        if (volid_is_same(ha->volid, *volid))
+                                return 1;
+        return r;
+}
+
+static bool needs_watchdog(const Core *c, const HaStore *s)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        const bool is_armed = !s->nodes[s->self].is_on_standby;
+
+        for (int i = 0; i < s->policy.n_resources; i++) {
+                const Resident *r = resident_find(c, s->policy.resources[i].section->id);
+                const HaLocal local = { r && r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE,
+                                        .is_busy = is_armed && (!r || !r->is_known || r->is_starting ||
+                                                                r->is_migrating || r->n_at_gate > 0) };
+
+                if (ha_needs_watchdog(&s->records[i], s->self, &local))
+                        return true;
+        }
+        return ha_has_older_node(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
+}
+
+/* If the node died with the lease of an HA guest, only its reset would free that. */
+static int enter_standby(Job *j, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = holds_ha_volume(j, err) ?: job_ha_store_lock(j, &s, err);
+        HaNodeRecord n;
+
+        if (r != 0 || needs_watchdog(job_get_core(j), &s))
+                return r;
+        n = s.nodes[s.self];
+        ha_node_stand_by(&n);
+        return write_if_raised(j, &s, &n, err);
+}
+
+/* After a failure the watchdog just stays armed. */
+static void consider_standby(Job *j, HaAgent *a, const HaStore *s)
+{
+        if (a->armed_for_s == 0 || a->is_stopping || now_usec() < a->standby_usec || needs_watchdog(job_get_core(j), s))
+                return;
+        a->standby_usec = now_usec() + STANDBY_CHECK_USEC;
+        (void) enter_standby(j, &(struct storaged_error) STORAGED_ERROR_INIT);
+        duty_want(job_get_core(j), &ha_agent_duty, STANDBY_CHECK_USEC);
+}
+
+/* No reset would reveal a guard that has died, so it is asked. */
+static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
+{
+        unsigned timeout_s;
+
+        if (!a->has_joined)
+                duty_want(job_get_core(j), &ha_can_fence_duty, 0);
+        a->has_joined = true;
+        if (guard->timeout_s > 0)
+                (void) job_guard_arm(j, NULL, 0, &timeout_s, &a->watchdog);
+        else
+                (void) job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_PING }, -EBADF, NULL, &a->watchdog);
+        return 1;
+}
+
+/* The manager must learn of a watchdog that can't be armed, and choose another node. */
+static int arm_after_standby(Job *j, HaAgent *a, const FencingOptions *o, unsigned wanted_s)
+{
+        unsigned real_s;
+        int r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, &a->watchdog);
+
+        if (r >= 0 || r == -EAGAIN) /* a gap in the pulse passes */
+                a->watchdog.code = 0;
+        a->has_joined = true;
+        return a->watchdog.code;
+}
+
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -185,15 +281,25 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
         if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
                 return 0;
-        if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused && a->armed_for_s == wanted_s &&
-            n->watchdog_s == guard.timeout_s)
+        a->is_on_standby = is_this_boot && n->state == HA_NODE_UP && n->is_on_standby;
+        if (a->is_on_standby && wanted_s > 0 && !guard.is_paused) {
+                if (a->watchdog.code == 0 && !needs_watchdog(c, s))
+                        return keep_standby(j, a, &guard);
+                if (arm_after_standby(j, a, &roster.options, wanted_s) < 0)
+                        return 1;
+        } else if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused &&
+                   a->armed_for_s == wanted_s && n->watchdog_s == guard.timeout_s && !n->is_on_standby) {
+                consider_standby(j, a, s);
                 return 1;
+        }
         r = join(j, n, &roster.options, wanted_s, &result, err);
         if (r < 0)
                 return r;
         a->has_joined = true;
+        a->watchdog.code = 0;
         if (result == HA_JOIN_RESUME) {
-                a->ask_storages_usec = 0;
+                if (!a->is_on_standby) /* the storages have enough to do in a failover */
+                        a->ask_storages_usec = 0;
                 duty_want(c, &ha_can_fence_duty, 0);
                 duty_want(c, &ha_suspend_duty, 0);
                 duty_want(c, &ha_agent_duty, 0);
@@ -227,8 +333,11 @@ int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         Core *c = job_get_core(j);
 
-        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || !guard.is_paused || guard.timeout_s == 0 ||
-            c->ha_agent->is_stopping || !has_abandoned_lockspaces(c))
+        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || c->ha_agent->is_stopping ||
+            !has_abandoned_lockspaces(c))
+                return 0;
+        if (guard.timeout_s > 0 ? !guard.is_paused
+                                : !c->ha_agent->is_on_standby || guest_process_any_qemu(c->paths.root))
                 return 0;
         return reboot_fenced(j, c->ha_agent, "this node has lost the cluster, and DLM can't rejoin it", err);
 }
@@ -317,11 +426,8 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
 /* Other guests end with the node. But nothing may run on what HA is about to start elsewhere. 1: something may. */
 static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
-        AUTO(inventory_deinit) Inventory v = { 0 };
         const Core *c = job_get_core(j);
         const Resident *resident;
-        int r;
 
         if (find_active(a))
                 return 1;
@@ -330,10 +436,7 @@ static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *er
         LIST_FOREACH (resident, &a->residents, entry)
                 if (resident->pid > 0)
                         return 1;
-        r = job_held_volumes(j, c->node, &held, err);
-        for (size_t i = 0; r >= 0 && i < held.n; i++)
-                r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = held.items[i] }, &v, err);
-        return r < 0 ? r : v.ha_volumes.n > 0;
+        return holds_ha_volume(j, err);
 }
 
 static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)

@@ -64,9 +64,12 @@ typedef struct HaAgent {
         bool is_stopping; /* the node shuts down, and stops its guests */
         bool has_left;    /* it has done so, and joins no more */
         bool is_rebooting;
-        struct storaged_error libvirt; /* with a code: why no domain would start here */
-        unsigned armed_for_s;          /* the timeout that was asked of the watchdog */
-        uint64_t ask_storages_usec;    /* when to ask again which of them can fence */
+        struct storaged_error libvirt;  /* with a code: why no domain would start here */
+        struct storaged_error watchdog; /* with a code: why it can't leave the standby */
+        uint64_t standby_usec;          /* when to check again whether it may enter it */
+        bool is_on_standby;
+        unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
+        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
         sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
 } HaAgent;

@@ -4,7 +4,6 @@
 #include "core/ha/failover/runner.h"
 
 #include "base/clock.h"
-#include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
 #include "core/guest/overlays.h"
@@ -54,19 +53,6 @@ static int check(const Core *c, const HaGuest *g, const Portable *p, struct stor
         return 0;
 }
 
-/* An earlier release would boot the guest with blank variables and a new TPM. It is known by its lack of volume locks.
- */
-static bool do_all_carry_firmware(const Core *c)
-{
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-locks", false))
-                        return false;
-        return true;
-}
-
 static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err)
 {
         AUTO(portable_deinit) Portable p = { 0 };
@@ -81,7 +67,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         r = job_portable_read(j, g->name, &p, err);
         if (r == -ESRCH || ((r == -ECONNREFUSED || r == -ENOPKG) && ha_domain_look(c, g->name).inode == 0))
                 return 0;
-        p.carries_firmware = do_all_carry_firmware(c);
+        p.carries_firmware = !ha_has_older_node(c);
         if (r >= 0)
                 r = check(c, g, &p, err);
         if (r >= 0 && !is_dry_run && p.domain.has_autostart)

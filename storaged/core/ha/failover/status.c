@@ -40,7 +40,7 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
         bool is_quorate = membership_is_quorate(c->members), is_disarmed = v->store.mode != HA_ARMED;
         const char *manager = get_node_name(v, v->manager);
         const char *mode = v->store.mode == HA_DISARMED_FREEZE ? "freeze" : "ignore";
-        bool has_watchdog = v->store.self != HA_NONE && v->store.nodes[v->store.self].watchdog_s > 0;
+        bool has_watchdog = v->store.self != HA_NONE && ha_node_is_guarded(&v->store.nodes[v->store.self]);
         const char *armed = is_disarmed ? "disarmed" : manager || has_watchdog ? "armed" : "standby";
         char text[TEXT_SIZE], time[32];
 

@@ -150,6 +150,12 @@ static Fate *get_fate(Story *s, const char *id)
 
 /* --- the news */
 
+static const char *describe_proof(const HaNodeRecord *n, enum ha_proof proof)
+{
+        return proof == HA_PROOF_WATCHDOG && n->is_on_standby ? "the node ran no HA guest when it was lost"
+                                                              : proof_texts[proof];
+}
+
 static void follow_node(Story *s, const HaView *v, const HaDecision *d, int node)
 {
         const HaNodeRecord *n = &d->nodes[node];
@@ -162,7 +168,7 @@ static void follow_node(Story *s, const HaView *v, const HaDecision *d, int node
         if (s->fenced_ms == 0 && f->is_fenced && f->is_fence_complete)
                 s->fenced_ms = tell(s, "node %s is fenced on all storages that can fence it", s->node);
         if (s->stopped_ms == 0 && n->proof != HA_PROOF_NONE)
-                s->stopped_ms = tell(s, "its HA guests do not run: %s", proof_texts[n->proof]);
+                s->stopped_ms = tell(s, "its HA guests do not run: %s", describe_proof(n, n->proof));
 }
 
 static void take_proofs(Core *c, const HaView *v, const HaDecision *d, const HaAction *a)
@@ -175,8 +181,10 @@ static void take_proofs(Core *c, const HaView *v, const HaDecision *d, const HaA
         follow_node(s, v, d, a->node);
         f->does_not_run = a->does_not_run;
         f->cannot_write = a->cannot_write;
-        (void) tell(s, "%s: proof 1, the old copy does not run: %s", f->id, proof_texts[a->does_not_run]);
-        f->proven_ms = tell(s, "%s: proof 2, the old copy can't write: %s", f->id, proof_texts[a->cannot_write]);
+        (void) tell(s, "%s: proof 1, the old copy does not run: %s", f->id,
+                    describe_proof(&d->nodes[a->node], a->does_not_run));
+        f->proven_ms = tell(s, "%s: proof 2, the old copy can't write: %s", f->id,
+                            describe_proof(&d->nodes[a->node], a->cannot_write));
         task_reach(s->task, "start");
 }
 

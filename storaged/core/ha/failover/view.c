@@ -246,6 +246,20 @@ static bool has_shared_group(const Core *c)
         return dlm_wait_is_possible(c);
 }
 
+/* A node on standby is not reset, so marking it down frees only the volumes on storages that can fence it. */
+static bool would_free_volumes(Job *j, const HaStore *s, int node)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+
+        if (job_held_or_damaged(j, s->policy.nodes[node], &held, &(struct storaged_error) STORAGED_ERROR_INIT) < 0)
+                return true;
+        VEC_EACH (volid, &held)
+                VEC_EACH (storage, &s->can_fence[node])
+                        if (volid_is_on(*volid, *storage))
+                                return true;
+        return held.n > 0 && !s->nodes[node].is_on_standby;
+}
+
 static HaNodeSet find_idle(Job *j, const HaStore *s)
 {
         const Core *c = job_get_core(j);
@@ -253,15 +267,10 @@ static HaNodeSet find_idle(Job *j, const HaStore *s)
 
         for (int i = 0; i < s->policy.n_resources; i++)
                 owners |= s->records[i].is_released ? 0 : ha_node_bit(s->records[i].owner);
-        for (int i = 0; i < s->policy.n_nodes; i++) {
-                struct storaged_error ignored = STORAGED_ERROR_INIT; /* then it is fenced */
-                AUTO(strlist_deinit) StrList held = STRLIST_INIT;
-
+        for (int i = 0; i < s->policy.n_nodes; i++)
                 if (s->nodes[i].state == HA_NODE_UP && !(owners & ha_node_bit(i)) &&
-                    !roster_is_online(c, s->policy.nodes[i]) && !has_shared_group(c) &&
-                    job_held_volumes(j, s->policy.nodes[i], &held, &ignored) >= 0 && held.n == 0)
+                    !roster_is_online(c, s->policy.nodes[i]) && !has_shared_group(c) && !would_free_volumes(j, s, i))
                         idle |= ha_node_bit(i);
-        }
         return idle;
 }
 

@@ -19,7 +19,17 @@ enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdo
         /* Even if nothing else has changed: a manager that is about to mark it down must think again. */
         n->number++;
         n->watchdog_s = watchdog_s;
+        n->is_on_standby = false;
         return n->state == HA_NODE_UP ? HA_JOIN_RESUME : HA_JOIN_WAIT;
+}
+
+void ha_node_stand_by(HaNodeRecord *n)
+{
+        if (n->state != HA_NODE_UP || n->watchdog_s == 0)
+                return;
+        n->watchdog_s = 0;
+        n->is_on_standby = true;
+        n->number++;
 }
 
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot)
@@ -57,13 +67,22 @@ bool ha_node_is_confirmed_off(const HaNodeRecord *n)
         return n->state == HA_NODE_DOWN && n->proof == HA_PROOF_CONFIRMED;
 }
 
+bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local)
+{
+        if (r->state == HA_STATE_NEW || r->is_released)
+                return false;
+        if (local->copy != HA_COPY_NONE || local->is_busy || r->target == self)
+                return true;
+        return r->owner == self && (!r->is_guarded || r->state == HA_STATE_STARTED);
+}
+
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry)
 {
         if (n->state == HA_NODE_DOWN || n->state == HA_NODE_LEFT)
                 return false;
         if (r->state == HA_STATE_NEW || r->is_released)
                 return true;
-        if (n->state != HA_NODE_UP || ha_node_is_stopping(n))
+        if (n->state != HA_NODE_UP || n->is_on_standby || ha_node_is_stopping(n))
                 return false;
         if (entry == HA_ENTRY_INCOMING)
                 return r->target == self && (r->state == HA_STATE_MIGRATE || r->state == HA_STATE_FENCE);
@@ -78,7 +97,7 @@ static enum ha_step next_as_owner(const HaRecord *r, const HaNodeRecord *n, bool
         case HA_STATE_STOPPED:
                 return HA_STEP_REPORT;
         case HA_STATE_STARTED:
-                if (is_running)
+                if (is_running || n->is_on_standby) /* it could not arm its watchdog */
                         return HA_STEP_REPORT;
                 return ha_gate_admits(r, n, r->owner, HA_ENTRY_START) ? HA_STEP_START : HA_STEP_WAIT;
         case HA_STATE_REQUEST_STOP:
@@ -103,7 +122,7 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
         if (r->owner != self)
                 return r->is_guarded && (local->copy != HA_COPY_NONE || local->is_defined) ? HA_STEP_EVICT
                                                                                            : HA_STEP_WAIT;
-        if (local->answered == r->order || (!r->is_guarded && !local->is_defined))
+        if (local->answered == r->order || (!r->is_guarded && (!local->is_defined || n->is_on_standby)))
                 return HA_STEP_WAIT;
         return next_as_owner(r, n, local->copy == HA_COPY_RUNNING);
 }

@@ -19,6 +19,8 @@ enum ha_join {
  * and disarm it (`watchdog_s` 0) only after HA_JOIN_RESUME.
  */
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s);
+/* No resource needs its watchdog, by the records under that lock. Disarm it after the write. */
+void ha_node_stand_by(HaNodeRecord *n);
 /* The node stops its guests once ha_node_is_stopping(), or when it has no quorum. */
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot);
 /* No guest uses an HA volume any more. Its next join counts as a boot, since a soft reboot keeps the boot id. */
@@ -57,6 +59,8 @@ enum ha_step {
         HA_STEP_EVICT,   /* it belongs elsewhere: kill and undefine it */
 };
 
+/* Whether the guest runs on node `self`, or is about to. A node on standby then joins again. */
+bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local);
 /* What node `self`, whose guard is not paused, does next. */
 enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, const HaLocal *local);
 

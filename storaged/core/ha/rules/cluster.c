@@ -115,6 +115,11 @@ bool ha_node_is_stopping(const HaNodeRecord *n)
         return n->shutdown != HA_SHUTDOWN_NONE && (n->shutdown != HA_SHUTDOWN_MIGRATE || n->is_evacuated);
 }
 
+bool ha_node_is_guarded(const HaNodeRecord *n)
+{
+        return n->watchdog_s > 0 || n->is_on_standby;
+}
+
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
 {
         return n->state == HA_NODE_UP && f->is_member && f->is_answering && !f->is_fenced;

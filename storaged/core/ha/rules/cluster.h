@@ -38,7 +38,7 @@ enum ha_shutdown {
 /* Why the old copy of a guest does not run, or can't write. */
 enum ha_proof {
         HA_PROOF_NONE,
-        HA_PROOF_WATCHDOG, /* its node has been out for so long that it is paused or reset */
+        HA_PROOF_WATCHDOG, /* its node has been out for so long that it is paused or reset, or was on standby */
         HA_PROOF_STORAGE,  /* all its storages have fenced the node */
         HA_PROOF_POWER,    /* the power agent has reported `off` */
         HA_PROOF_CONFIRMED,
@@ -53,6 +53,8 @@ typedef struct HaNodeRecord {
         char boot_id[40];
         uint64_t boots;      /* counts the boot ids */
         unsigned watchdog_s; /* as the driver has set it; 0: not armed */
+        bool is_on_standby;  /* it is not armed because it runs no HA guest, and starts none before it has joined again
+                              */
         bool is_in_maintenance;
         enum ha_shutdown shutdown;
         bool is_evacuated;                     /* HA_SHUTDOWN_MIGRATE: what can be moved has been */
@@ -240,6 +242,8 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
 enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 /* Whether the node stops its guests because it shuts down. */
 bool ha_node_is_stopping(const HaNodeRecord *n);
+/* Whether time alone shows that no HA guest runs on the node once it is down. */
+bool ha_node_is_guarded(const HaNodeRecord *n);
 /* Whether the node is up, and can be given work. */
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f);
 /* The manager among the nodes that are `alive`, or HA_NONE. `claiming`: those that say that they are it. */

@@ -243,7 +243,7 @@ static enum ha_proof prove_not_running(const Case *k)
                 return HA_PROOF_REBOOT;
         else if (n->proof != HA_PROOF_NONE)
                 return n->proof;
-        else if (n->watchdog_s == 0)
+        else if (!ha_node_is_guarded(n))
                 *k->status = (HaStatus) { HA_REASON_NO_WATCHDOG, node };
         else
                 *k->status =

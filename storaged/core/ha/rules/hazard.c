@@ -63,7 +63,7 @@ int ha_hazards_find(const HaSetup *s, HaHazards *ret)
                 r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", "correct that file", "fencing is not automatic: %s",
                         s->fencing_error);
         else if (!s->is_fencing_automatic)
-                r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", "write 'fencing: auto' into cluster.cfg",
+                r = add(ret, "HA_FENCING_MANUAL", "cluster.cfg", "run pvesm fencing set --mode auto",
                         "fencing is not automatic");
         for (size_t i = 0; r >= 0 && i < s->n_nodes; i++)
                 r = judge_node(&s->nodes[i], ret);

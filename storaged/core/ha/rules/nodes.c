@@ -96,7 +96,7 @@ void ha_judge_node(HaRound *round, int node)
                 if (round->c->mode == HA_ARMED &&
                     (f->is_fenced_by_hand || (is_waited_for(round->c, node) && is_out_long_enough(round, node))))
                         mark_down(round, node);
-        } else if (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_NONE && n->watchdog_s > 0) {
+        } else if (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_NONE && ha_node_is_guarded(n)) {
                 if (is_out_long_enough(round, node))
                         n->proof = HA_PROOF_WATCHDOG;
         }

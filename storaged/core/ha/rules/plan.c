@@ -31,7 +31,7 @@ static void fail_node(const HaCluster *c, HaNodeRecord *n, HaNodeFacts *f, HaPla
         if (n->state != HA_NODE_UP || c->mode != HA_ARMED)
                 return;
         ha_node_set_down(n);
-        n->proof = n->watchdog_s > 0 ? HA_PROOF_WATCHDOG : HA_PROOF_NONE;
+        n->proof = ha_node_is_guarded(n) ? HA_PROOF_WATCHDOG : HA_PROOF_NONE;
         wait_s = wait_s > c->fence_delay_s ? wait_s : c->fence_delay_s;
         plan->wait_s = wait_s > plan->wait_s ? wait_s : plan->wait_s;
 }

@@ -6,6 +6,11 @@
 #include "core/ha/store/store.h"
 #include "core/nodes/guard-client.h"
 
+#define ARM_WAIT_USEC (15 * USEC_PER_SEC)
+#define POLL_USEC (100 * USEC_PER_MSEC)
+
+enum { GATE_E_UNARMED = 1 };
+
 static int refuse(const HaStore *s, int resource, struct storaged_error *err)
 {
         const char *id = s->policy.resources[resource].section->id, *node = s->policy.nodes[s->self];
@@ -25,7 +30,16 @@ static int refuse(const HaStore *s, int resource, struct storaged_error *err)
                          ha_state_names[r->state], id);
 }
 
-int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+static bool awaits_watchdog(const HaStore *s, int resource, enum ha_entry entry)
+{
+        HaNodeRecord armed = s->nodes[s->self];
+
+        armed.is_on_standby = false;
+        return ha_gate_admits(&s->records[resource], &armed, s->self, entry);
+}
+
+/* GATE_E_UNARMED, or what job_ha_gate() returns. */
+static int ask(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         uint64_t asked_usec = now_usec();
@@ -39,7 +53,7 @@ int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_e
                 return r;
         record = &s.records[i];
         if (!ha_gate_admits(record, &s.nodes[s.self], s.self, entry))
-                return refuse(&s, i, err);
+                return awaits_watchdog(&s, i, entry) ? GATE_E_UNARMED : refuse(&s, i, err);
         if (record->state == HA_STATE_NEW || record->is_released)
                 return 0;
         r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
@@ -47,6 +61,20 @@ int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_e
         /* A gap in the pulse passes, and a refusal for good would cost the guest its memory. */
         if (r == -EPERM && entry == HA_ENTRY_INCOMING)
                 r = err->code = -EAGAIN;
+        return r;
+}
+
+/* The source of a migration may be quicker than this node's agent, which arms the watchdog. */
+int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+{
+        const uint64_t deadline = now_usec() + ARM_WAIT_USEC;
+        int r = ask(j, name, entry, err);
+
+        while (r == GATE_E_UNARMED && now_usec() < deadline)
+                r = job_sleep(j, POLL_USEC, err) ?: ask(j, name, entry, err);
+        if (r == GATE_E_UNARMED)
+                return error_set(err, -EPERM, "node '%s' has not armed its watchdog: see ha-manager plan",
+                                 job_get_core(j)->node);
         return r;
 }
 

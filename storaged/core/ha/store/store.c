@@ -38,6 +38,7 @@ static const JsonField node_fields[] = {
         JSON_CHARS(StoredNode, r.boot_id, "boot"),
         JSON_UINT(StoredNode, r.boots, "boots"),
         JSON_UINT(StoredNode, r.watchdog_s, "watchdog"),
+        JSON_BOOL(StoredNode, r.is_on_standby, "standby"),
         JSON_BOOL(StoredNode, r.is_in_maintenance, "maintenance"),
         JSON_ENUM(StoredNode, r.shutdown, "shutdown", ha_shutdown_names),
         JSON_BOOL(StoredNode, r.is_evacuated, "evacuated"),
@@ -450,6 +451,18 @@ int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error 
 }
 
 /* --- questions */
+
+/* It is known by its lack of volume locks. */
+bool ha_has_older_node(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-locks", false))
+                        return true;
+        return false;
+}
 
 const char *ha_resource_get_name(const HaSection *resource)
 {

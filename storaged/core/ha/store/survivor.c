@@ -10,7 +10,7 @@
 
 static bool may_be_running(const HaNodeRecord *n)
 {
-        if (n->watchdog_s == 0 || n->state == HA_NODE_LEFT)
+        if (!ha_node_is_guarded(n) || n->state == HA_NODE_LEFT)
                 return false;
         return n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE || n->proof == HA_PROOF_WATCHDOG;
 }
@@ -22,11 +22,17 @@ int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, 
         HaNodeRecord n;
         int r = ha_store_read_node(p, node, &n, &can_fence, err);
 
-        if (r < 0 || !may_be_running(&n) || !strlist_has(&can_fence, storage))
+        if (r < 0 || !may_be_running(&n) || (!n.is_on_standby && !strlist_has(&can_fence, storage)))
                 return r;
         r = fenced_load(p, &fenced, err);
         if (r < 0 || fenced_is_proven(fenced, node, storage))
                 return r;
+        if (n.is_on_standby)
+                return error_set_param(
+                        err, -EBUSY, "dead-node",
+                        "node '%s' may still be running, because HA does not reset a node without HA guests: run "
+                        "`pvesm fence %s`, or power it off and run `ha-manager confirm-off %s`",
+                        node, node, node);
         return error_set_param(err, -EBUSY, "dead-node",
                                "node '%s' may still be running, because HA does not reset a node that storage '%s' "
                                "can fence: run `pvesm fence %s`, or power it off and run `ha-manager confirm-off %s`",

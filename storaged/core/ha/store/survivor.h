@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A node with storaged-guard survives the loss of the cluster if its storages can fence it. Then time proves nothing.
- */
+/* A node survives the loss of the cluster if it is on standby, or if its storages can fence it. Then time proves
+ * nothing. */
 #include "core/job/job.h"
 
 /*
