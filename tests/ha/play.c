@@ -351,6 +351,11 @@ static void crash(Play *p, const Event *e)
         world_crash_guest(p->w, e->guest);
 }
 
+static void lose_storage(Play *p, const Event *e)
+{
+        world_lose_storage(p->w, e->guest, str_eq(e->name, "disks-hang") ? HA_REACH_STUCK : HA_REACH_FAILS);
+}
+
 static void wait_seconds(Play *p, const Event *e)
 {
         for (uint64_t i = json_get_uint(e->json, "seconds", 0) * (USEC_PER_SEC / TICK); i > 0 && !p->w->broken; i--)
@@ -419,6 +424,8 @@ static const struct {
         { "add", WITH_RESOURCE, add },
         { "remove", WITH_RESOURCE, remove_resource },
         { "crash", WITH_RESOURCE, crash },
+        { "disks-fail", WITH_RESOURCE, lose_storage },
+        { "disks-hang", WITH_RESOURCE, lose_storage },
         { "wait", 0, wait_seconds },
         { "lock", WITH_RESOURCE },
         { "resize", WITH_RESOURCE },

@@ -24,6 +24,7 @@ int world_find_running(const World *w, const WorldGuest *g)
 static void kill_copy(Copy *c)
 {
         c->state = HA_COPY_NONE;
+        c->reach = HA_REACH_OK;
         c->is_paused = c->may_resume = false;
 }
 
@@ -267,6 +268,20 @@ void world_crash_guest(World *w, WorldGuest *g)
         world_note(w, "%s has crashed", g->id);
         if (g->copies[node].work == HA_STEP_WAIT && g->copies[node].report.outcome == HA_OUTCOME_RUNNING)
                 answer(w, g, node, HA_OUTCOME_ENDED);
+}
+
+void world_lose_storage(World *w, const WorldGuest *victim, enum ha_reach reach)
+{
+        int node = world_find_running(w, victim);
+
+        w->storages[victim->storages[0]].active &= ~ha_node_bit(node);
+        VEC_EACH (g, &w->guests) {
+                if (node == HA_NONE || world_find_running(w, g) != node || g->storages[0] != victim->storages[0])
+                        continue;
+                g->copies[node].reach = reach;
+                g->facts.cut_off_usec = w->now;
+                world_note(w, "%s has lost its disks", g->id);
+        }
 }
 
 bool world_move_by_hand(World *w, WorldGuest *g, int node)

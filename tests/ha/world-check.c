@@ -4,7 +4,7 @@
  *   1. A volume has one writing guest. Where the storage can fence, that holds even if the watchdogs fail.
  *   2. A guest executes on one node.
  *   3. Only the owner starts or thaws a guest.
- *   4. Only a node that was lost is fenced, so never one for a failed action.
+ *   4. Only a node that was lost, or on which disks are stuck, is fenced, so never one for a failed action.
  *   5. Without faults, everything comes to rest, and each resource is as requested or says why not.
  *   6. Killing any process at any step changes none of this. The simulator does so while it checks the others.
  *   7. After one lasting fault, a guest runs again within a bound if a fit node has room for it.
@@ -58,6 +58,9 @@ void world_check_entry(World *w, const WorldGuest *g, int node)
 
 void world_check_fence(World *w, int node)
 {
+        VEC_EACH (g, &w->guests)
+                if (g->copies[node].reach == HA_REACH_STUCK)
+                        return;
         if (w->nodes[node].out_usec + HA_PULSE_AGE_MAX_USEC + 2 * TICK < w->now)
                 world_break(w, 4, "%s is fenced, although it is in the cluster", w->names[node]);
 }

@@ -95,6 +95,7 @@ static void look(World *w, int viewer, Snapshot *s)
                         continue;
                 if (answering & ha_node_bit(g->record.owner) && g->copies[g->record.owner].report.order > 0)
                         g->facts.report = g->copies[g->record.owner].report;
+                g->facts.reach = g->record.owner == HA_NONE ? HA_REACH_OK : g->copies[g->record.owner].reach;
                 g->facts.found_on = find_guest(w, g, answering);
                 s->records[g->index] = g->record;
                 s->facts[g->index] = g->facts;

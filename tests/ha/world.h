@@ -64,6 +64,7 @@ typedef struct Copy {
         enum ha_copy state; /* RUNNING from the beginning of a start */
         bool is_paused, is_guarded, is_defined;
         bool may_resume; /* the source has said that its copy is gone */
+        enum ha_reach reach;
         uint64_t started_usec;
         enum ha_step work; /* under way */
         uint64_t work_order, work_due;
@@ -228,6 +229,8 @@ void world_run_guard(World *w, int node);
 void world_run_agent(World *w, int node);
 /* The guest's process ends by itself. */
 void world_crash_guest(World *w, WorldGuest *g);
+/* The node loses the first storage of the guest that runs there, for good. */
+void world_lose_storage(World *w, const WorldGuest *victim, enum ha_reach reach);
 /* Without HA, but through the gate. False: it was refused. */
 bool world_move_by_hand(World *w, WorldGuest *g, int node);
 /* The node on which it executes, or HA_NONE. */

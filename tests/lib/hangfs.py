@@ -13,7 +13,7 @@ import struct
 import threading
 
 LOOKUP, FORGET, GETATTR, STATFS, INIT, OPENDIR, READDIR, RELEASEDIR = 1, 2, 3, 17, 26, 27, 28, 29
-READLINK, INTERRUPT, BATCH_FORGET = 5, 36, 42
+READLINK, OPEN, FLUSH, INTERRUPT, BATCH_FORGET = 5, 14, 25, 36, 42
 MNT_DETACH = 2
 REPLIES = {
     INIT: struct.pack("IIIIHHI", 7, 22, 0, 0, 0, 0, 4096),
@@ -106,6 +106,13 @@ class CaselessFs(HangFs):
             name = self.names[node - 1]
             return 0, struct.pack("QQII", node + 1, 1, len(name), 0) + name + bytes(-len(name) % 8)
         return super().answer(op, node, data)
+
+
+class FileFs(CaselessFs):
+    """Its file can be opened."""
+
+    def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
+        return {OPEN: (0, bytes(16)), FLUSH: (errno.ENOSYS, b"")}.get(op) or super().answer(op, node, data)
 
 
 class LinkFs(HangFs):

@@ -13,6 +13,7 @@
 #include "helpers/guest/place.h"
 #include "helpers/guest/qm.h"
 #include "helpers/guest/qmp.h"
+#include "helpers/guest/reach.h"
 #include "helpers/guest/scan.h"
 #include "helpers/guest/stack.h"
 #include "host/guest-process.h"
@@ -148,6 +149,8 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return qm_get_status(args, ret, err);
         if (str_eq(op, "qm-forget"))
                 return fs_unlink(json_get_string(args, "log") ?: "");
+        if (str_eq(op, "reach"))
+                return reach_read(root, args, ret);
         if (str_eq(op, "locate"))
                 return locate(args, ret);
         if (str_eq(op, "compare"))

@@ -3,16 +3,19 @@
 """Failovers of real QEMU guests, with the manager, the agents and the guards. The rig fails a test if two copies ever run."""
 import fcntl
 import json
+import errno
 import os
 import re
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from hacase import PATIENCE, HaCase, HaNode, process_state
+from hangfs import FileFs
 from harness import main, run
 from qemuguest import QEMU, counts, numbers
 
@@ -541,6 +544,41 @@ class Requests(Case):
         self.assertEqual(self.n1.starts_of("huge") + self.n2.starts_of("huge"), 0)
         self.n1.d.pvesm("option", "set", "--ha", "overcommit=1")
         self.wait_runs("huge", self.n1, self.n2)
+
+
+class LostStorage(Case):
+    def setUp(self):
+        self.fs = FileFs(self.enterContext(tempfile.TemporaryDirectory()) + "/fs", "disk")  # before the nodes, which have their own mounts
+        self.addCleanup(self.fs.close)
+        super().setUp()
+        self.addCleanup(self.fs.resume)
+        self.add_guests(web=self.n3, db=self.n3)
+        run("nsenter", "-t", str(self.n3.d.process.pid), "-m", "mount", "--bind", self.fs.path, str(self.images))
+
+    def make_unit(self, name, has_volume=True):
+        """The mount covers the storage on n3. Only `web` has a file open in it; the disk of `db` keeps working."""
+        volume, unit = super().make_unit(name, has_volume), self.n3.units / name
+        if name == "web":
+            unit.write_text(unit.read_text().rstrip() + f" 9<> {self.fs.path}/disk\n")
+        return volume
+
+    def test_only_the_guest_whose_disk_fails_is_restarted(self):
+        pid = self.n3.pid_of("db")
+        self.fs.error = errno.EIO
+        self.wait(lambda: "has lost its disks on node 'n3'" in self.ha("status"), "it is noticed")
+        self.wait(lambda: self.record("web").get("owner") != "n3", "it is given up", 2 * PATIENCE)
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual((self.n3.pid_of("db"), self.resets), (pid, []))
+
+    def test_a_node_on_which_a_disk_hangs_reboots_when_no_other_guest_needs_it(self):
+        self.ha("remove", "unit:db")
+        self.fs.hang()
+        self.wait(lambda: "its disks are stuck on node 'n3'" in self.manager().d.pvesm("ha", "status").out, "db holds it up", 3 * PATIENCE)
+        counts(self.guests["db"])
+        self.assertEqual(self.node_record(self.n3)["state"], "up")
+        os.kill(self.n3.pid_of("db"), signal.SIGKILL)
+        self.wait_runs("web", self.n1, self.n2)
+        self.assertEqual(self.resets, ["n3"])
 
 
 if __name__ == "__main__":

@@ -43,9 +43,14 @@ static bool is_caught(uint64_t seed, enum mutant mutant)
 
 static void each_mutant_fails_a_seed_that_the_real_code_passes(void **state)
 {
+        /* Few seeds catch these, so the search begins at one that did. */
+        static const uint64_t hints[MUTANT_MAX] = {
+                [MUTANT_NO_NUMBER] = 1609, [MUTANT_TIMERS_FIRST] = 403, [MUTANT_ALL_FIT] = 1992
+        };
+
         (void) state;
         for (int mutant = MUTANT_NONE + 1; mutant < MUTANT_MAX; mutant++) {
-                uint64_t seed = 1;
+                uint64_t seed = hints[mutant] ?: 1;
 
                 while (!is_caught(seed, mutant))
                         if (++seed > MUTANT_SEEDS_MAX)

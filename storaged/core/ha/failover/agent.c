@@ -19,6 +19,7 @@
 #include "core/guest/portable.h"
 #include "core/ha/failover/fitness.h"
 #include "core/ha/failover/own-node.h"
+#include "core/ha/failover/reach.h"
 #include "core/ha/failover/resident.h"
 #include "core/migration/migration.h"
 #include "core/nodes/guard-client.h"
@@ -60,6 +61,7 @@ void ha_agent_end(Core *c)
         (void) sd_event_source_disable_unref(a->definitions);
         (void) sd_event_source_disable_unref(a->statuses);
         (void) sd_event_source_disable_unref(a->guard);
+        json_object_put(a->readings);
         free(a);
 }
 
@@ -314,7 +316,8 @@ static int add_row(HaNodeReport *report, const Resident *r)
                             r->is_defined,
                             r->is_held_elsewhere,
                             resident_has_namesake(r),
-                            .is_unfit = obstacle != NULL };
+                            .is_unfit = obstacle != NULL,
+                            .reach = r->reach };
 
         if (r->is_removed || (!r->is_known && r->answered == 0) ||
             (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake && !obstacle))
@@ -343,6 +346,7 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
                 a->measured_usec = now_usec();
         }
         memcpy(report.boot_id, a->boot_id, sizeof(report.boot_id));
+        report.has_other_guests = a->has_other_guests;
         report.memory = is_libvirt_stuck(a) ? 0 : a->memory; /* so that no guest is sent here to wait */
         for (size_t i = 0; n >= 0 && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
@@ -392,6 +396,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 r = job_ha_own_node_check_majority(j, &s, err) ?: job_ha_own_node_keep(j, &s, err);
         if (r != -ECANCELED && a->has_answers)
                 drive_all(c, a, r > 0 ? &s : NULL);
+        duty_want(c, &ha_reach_duty, PERIOD_USEC);
         if (r > 0)
                 r = job_ha_own_node_prune(j, &s, err);
         return r < 0 || !a->has_joined ? r : write_report(j, a, err);

@@ -54,6 +54,8 @@ static bool needs_help(enum ha_reason reason)
         case HA_REASON_NOT_FOUND:
         case HA_REASON_NAMESAKE:
         case HA_REASON_UNFIT:
+        case HA_REASON_CUT_OFF:
+        case HA_REASON_NODE_NEEDED:
         case HA_REASON_MISTYPED:
         case HA_REASON_NO_WATCHDOG:
         case HA_REASON_UNGUARDED:
@@ -93,7 +95,8 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
         const char *id = v->store.policy.resources[i].section->id, *error = ha_view_get_error(v, i, status);
         bool has_failed = status.reason == HA_REASON_START_FAILED || status.reason == HA_REASON_STOP_FAILED;
         bool is_wanted = v->store.policy.resources[i].section->request == HA_REQUEST_STARTED;
-        bool is_running = r->state == HA_STATE_STARTED && ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING;
+        bool is_running = r->state == HA_STATE_STARTED && ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING &&
+                          v->facts[i].reach == HA_REACH_OK;
         bool is_late = is_overdue(list->core, v, i);
         const Problem p = { has_failed ? "HA_RESOURCE_ERROR" : "HA_RESOURCE_WAITS",
                             has_failed || (is_wanted && !is_running) ? SEVERITY_ERROR : SEVERITY_WARNING, .object = id,

@@ -212,6 +212,8 @@ static int track(Resident *r, pid_t pid, struct storaged_error *err)
 
         r->end = sd_event_source_disable_unref(r->end);
         r->pid = 0;
+        r->reach = HA_REACH_OK;
+        r->has_lost_storage = false;
         if (fd >= 0)
                 n = sd_event_add_io(r->core->event, &r->end, fd, EPOLLIN, on_end, r);
         if (n < 0)
@@ -497,12 +499,15 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
 
 static int stop(Job *j, Resident *r, struct storaged_error *err)
 {
+        unsigned timeout_s = r->record.stop_timeout_s >= 0 ? (unsigned) r->record.stop_timeout_s : STOP_TIMEOUT_S;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n;
 
-        if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
+        if (r->reach != HA_REACH_OK) /* it could not shut down */
+                timeout_s = 0;
+        else if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
-        n = end_copy(j, r, r->record.stop_timeout_s >= 0 ? (unsigned) r->record.stop_timeout_s : STOP_TIMEOUT_S, err);
+        n = end_copy(j, r, timeout_s, err);
         if (r->core->ha_agent->is_stopping && r->firmware.n > 0)
                 (void) save_firmware(j, r, &why);
         /* At a shutdown the order is still to run it, and any answer would count as a failed start. */

@@ -37,6 +37,9 @@ typedef struct Resident {
         bool is_firmware_due;         /* the last one has failed */
         sd_event_source *firmware_timer;
 
+        enum ha_reach reach;
+        bool has_lost_storage; /* since its disks were last read */
+
         char *unfit;           /* why it would not start here; or NULL */
         uint64_t fit_due_usec; /* when that is checked again */
 
@@ -64,6 +67,8 @@ typedef struct HaAgent {
         bool is_stopping; /* the node shuts down, and stops its guests */
         bool has_left;    /* it has done so, and joins no more */
         bool is_rebooting;
+        bool has_other_guests;
+        json_object *readings;          /* the last answer of helpers/guest/reach.h */
         struct storaged_error libvirt;  /* with a code: why no domain would start here */
         struct storaged_error watchdog; /* with a code: why it can't leave the standby */
         uint64_t standby_usec;          /* when to check again whether it may enter it */

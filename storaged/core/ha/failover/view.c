@@ -106,6 +106,7 @@ static void observe_node(Core *c, HaView *v, int node)
                 /* A fence from before HA was used also puts a node down. */
                 .is_fenced_by_hand =
                         is_fenced && (record->state == HA_NODE_UP || !fenced_is_automatic(v->roster.fenced, name)),
+                .has_other_guests = v->reports[node].has_other_guests,
                 .memory = v->reports[node].memory,
                 .votes = m ? m->votes : 0,
         };
@@ -237,6 +238,28 @@ static int observe_storages(const Core *c, HaView *v)
         return 0;
 }
 
+/* After an outage of all nodes, the wait begins only when the first has its storages back. */
+static void observe_reach(Core *c, HaView *v, int i)
+{
+        const char *id = v->store.policy.resources[i].section->id;
+        const int owner = v->store.records[i].owner;
+        const HaReportRow *row = owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[owner], id);
+        AUTO(freep) char *subject = NULL;
+        HaFacts *f = &v->facts[i];
+        HaNodeSet others = 0;
+
+        f->reach = row ? row->reach : HA_REACH_OK;
+        for (int node = 0; f->reach != HA_REACH_OK && node < v->store.policy.n_nodes; node++)
+                others |= node != owner && v->node_facts[node].is_answering ? ha_node_bit(node) : 0;
+        for (size_t k = 0; k < f->n_storages; k++)
+                others &= v->storages[f->storages[k]].active;
+        /* Only the manager looks at each change, so another node may remember an earlier outage. */
+        if (str_printf(&subject, "disks of %s", id) >= 0)
+                f->cut_off_usec = ha_presence_note(c, subject, others ? 1 + ha_presence_get_manager_usec(c) : 0);
+        if (!others)
+                f->cut_off_usec = 0;
+}
+
 /* The lock manager of a volume group waits for the fence of any node, whatever that holds. */
 static bool has_shared_group(const Core *c)
 {
@@ -326,6 +349,8 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
                 observe_resource(c, v, &order, i);
         if (observe_storages(c, v) < 0)
                 return error_oom(err);
+        for (int i = 0; i < p->n_resources; i++)
+                observe_reach(c, v, i);
         manager = ha_presence_get_manager(c);
         v->manager = manager ? ha_policy_find_node(p, manager) : HA_NONE;
         v->cluster = (HaCluster) { .policy = p,

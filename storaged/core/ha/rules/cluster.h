@@ -72,9 +72,10 @@ typedef struct HaNodeFacts {
         bool is_fence_complete; /* on all storages that can fence */
         bool is_fenced_by_hand; /* so only an administrator unfences it */
         bool has_power_agent;
-        bool is_idle;    /* it is lost, and holds nothing on the shared storages that another node could need */
-        bool has_locks;  /* cluster locks, made before it went down */
-        uint64_t memory; /* bytes for HA guests: all, less the host's and those of other guests */
+        bool has_other_guests; /* outside HA, which still reach their disks */
+        bool is_idle;          /* it is lost, and holds nothing on the shared storages that another node could need */
+        bool has_locks;        /* cluster locks, made before it went down */
+        uint64_t memory;       /* bytes for HA guests: all, less the host's and those of other guests */
         unsigned votes;
 } HaNodeFacts;
 
@@ -148,9 +149,18 @@ typedef struct HaReport {
         uint64_t ran_usec; /* HA_OUTCOME_ENDED: for how long */
 } HaReport;
 
+/* Whether a running guest still reaches its disks, after its node has lost a storage. */
+enum ha_reach {
+        HA_REACH_OK,
+        HA_REACH_FAILS, /* with errors, so its node can release them */
+        HA_REACH_STUCK, /* writes may wait in its node's kernel, or its locks can't be released */
+};
+
 typedef struct HaFacts {
         HaReport report;
-        uint64_t order_usec; /* when its record was first read with the present order and place in the queue; or 0 */
+        enum ha_reach reach;
+        uint64_t cut_off_usec; /* since when it has not, while another node has had its storages; or 0 */
+        uint64_t order_usec;   /* when its record was first read with the present order and place in the queue; or 0 */
         /*
          * The answering node where it runs. Else the only one where it is defined, if no other node holds its volumes:
          * a definition may be an old one. Else HA_NONE.
@@ -202,6 +212,8 @@ enum ha_reason {
         HA_REASON_NODE_SHUT_DOWN,
         HA_REASON_NAMESAKE,
         HA_REASON_UNFIT,
+        HA_REASON_CUT_OFF,
+        HA_REASON_NODE_NEEDED,
         HA_REASON_MAY_RUN,
         HA_REASON_NO_WATCHDOG,
         HA_REASON_UNGUARDED,

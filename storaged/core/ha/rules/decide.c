@@ -79,11 +79,36 @@ static int compare_start_orders(const void *a, const void *b, void *userdata)
         return (facts[i].start_order > facts[j].start_order) - (facts[i].start_order < facts[j].start_order) ?: i - j;
 }
 
+static void steer(HaRound *round, int i)
+{
+        HaRecord before = round->d->records[i];
+
+        ha_steer(round, i);
+        ha_placer_update(&round->placer, i, &before);
+}
+
+/* Returns the nodes that have to reboot, because nothing else frees the disks of these guests. */
+static HaNodeSet steer_cut_off(HaRound *round)
+{
+        HaNodeSet stuck = 0;
+
+        for (int i = 0; i < round->c->policy->n_resources; i++) {
+                const HaStatus *status = &round->d->statuses[i];
+
+                if (round->c->facts[i].reach != HA_REACH_OK)
+                        steer(round, i);
+                if (status->reason == HA_REASON_NODE_NEEDED && ha_node_can_be_spared(round, status->subject))
+                        stuck |= ha_node_bit(status->subject);
+        }
+        return stuck;
+}
+
 /* Those that start first also choose first, in case there is not room for all. */
 static int steer_all(HaRound *round)
 {
         int n = round->c->policy->n_resources;
         AUTO(freep) int *turns = calloc((size_t) n + 1, sizeof(*turns));
+        HaNodeSet stuck;
 
         if (!turns)
                 return -ENOMEM;
@@ -91,12 +116,13 @@ static int steer_all(HaRound *round)
                 turns[i] = i;
         qsort_r(turns, (size_t) n, sizeof(*turns), compare_start_orders, round);
         ha_placer_init(&round->placer, round->c, round->d->nodes, round->d->records);
-        for (int i = 0; i < n; i++) {
-                HaRecord before = round->d->records[turns[i]];
-
-                ha_steer(round, turns[i]);
-                ha_placer_update(&round->placer, turns[i], &before);
-        }
+        stuck = steer_cut_off(round);
+        round->placer.draining |= stuck;
+        for (int i = 0; i < n; i++)
+                if (round->c->facts[turns[i]].reach == HA_REACH_OK)
+                        steer(round, turns[i]);
+        HA_EACH_NODE (node, stuck)
+                ha_give_up_node(round, node);
         return 0;
 }
 

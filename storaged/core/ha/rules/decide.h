@@ -13,6 +13,7 @@
 #define HA_PROOF_MARGIN_S 2u /* after the watchdog's timeout */
 #define HA_COLD_START_S 60u  /* for the other nodes to boot */
 #define HA_START_ORDER_S 30u /* so long may a start hold up the guests after it */
+#define HA_CUT_OFF_S 90u     /* for lost disks to return: longer than multipath queues, or a status is old */
 #define HA_STABLE_S 60u      /* an earlier end is a failed start */
 
 enum ha_action_kind {

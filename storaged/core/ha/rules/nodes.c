@@ -87,6 +87,32 @@ static bool is_waited_for(const HaCluster *c, int node)
         return false;
 }
 
+bool ha_node_can_be_spared(const HaRound *round, int node)
+{
+        const HaCluster *c = round->c;
+        unsigned votes = c->device_votes;
+
+        for (int i = 0; i < c->policy->n_nodes; i++)
+                if (i != node && c->node_facts[i].is_member && round->d->nodes[i].state == HA_NODE_UP &&
+                    round->d->nodes[i].shutdown == HA_SHUTDOWN_NONE)
+                        votes += c->node_facts[i].votes;
+        return votes >= c->quorum && !c->node_facts[node].has_other_guests;
+}
+
+void ha_give_up_node(HaRound *round, int node)
+{
+        for (int i = 0; i < round->c->policy->n_resources; i++) {
+                const HaRecord *r = &round->d->records[i];
+                bool is_active =
+                        r->state == HA_STATE_STARTED || r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE;
+
+                if (r->target == node || (r->owner == node && is_active && round->c->facts[i].reach == HA_REACH_OK))
+                        return;
+        }
+        if (ha_node_can_be_spared(round, node))
+                mark_down(round, node);
+}
+
 void ha_judge_node(HaRound *round, int node)
 {
         const HaNodeFacts *f = &round->c->node_facts[node];

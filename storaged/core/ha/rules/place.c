@@ -152,7 +152,7 @@ static int find_rival(const HaPlacer *p, const Survey *s, HaNodeSet set)
         return HA_NONE;
 }
 
-/* A guest that runs is not moved because its node has lost a storage. */
+/* A guest that runs stays as long as it reaches its disks, whatever the state of its storage. */
 static HaStatus require_storages(const HaPlacer *p, const Survey *s, HaNodeSet *set)
 {
         VEC_EACH (i, &s->bundle->members) {
@@ -161,7 +161,9 @@ static HaStatus require_storages(const HaPlacer *p, const Survey *s, HaNodeSet *
                 HaNodeSet own = r->state == HA_STATE_STARTED && !r->is_queued ? ha_node_bit(r->owner) : 0;
 
                 for (size_t k = 0; k < f->n_storages && (*i == s->resource || is_wanted(p, *i)); k++) {
-                        *set &= p->cluster->storages[f->storages[k]].active | own;
+                        HaNodeSet active = p->cluster->storages[f->storages[k]].active;
+
+                        *set &= *i == s->resource && f->reach != HA_REACH_OK ? active & ~own : active | own;
                         if (!*set)
                                 return (HaStatus) { HA_REASON_STORAGE, f->storages[k] };
                 }

@@ -24,6 +24,10 @@ void ha_record_forget_failures(HaRecord *r);
 
 /* Stage 1: marks a node down or up, and proves that its guests don't run. */
 void ha_judge_node(HaRound *round, int node);
+/* Whether the node could reboot without harm to the quorum, or to guests outside HA. */
+bool ha_node_can_be_spared(const HaRound *round, int node);
+/* Marks a member down on which disks are stuck, once the guests that still work have left it. */
+void ha_give_up_node(HaRound *round, int node);
 /* Until when a node that has not been seen since a cold start may still be booting; or 0. */
 uint64_t ha_node_get_grace(const HaCluster *c, int node);
 /* When a node that is not a member is marked down; if it is down, when the watchdog's proof is due. */

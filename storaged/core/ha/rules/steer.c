@@ -176,6 +176,26 @@ static void keep_running(HaRound *round, int i)
                 r->failed_moves = 0;
 }
 
+/* It is killed only for a node on which it would start. */
+static void rescue(HaRound *round, int i)
+{
+        const HaFacts *f = &round->c->facts[i];
+        const HaRecord *r = &round->d->records[i];
+        const uint64_t due = f->cut_off_usec > 0 ? f->cut_off_usec + HA_CUT_OFF_S * USEC_PER_SEC : 0;
+        const HaChoice choice = ha_place(&round->placer, i);
+
+        if (choice.node == HA_NONE)
+                round->d->statuses[i] = choice.status;
+        else if (f->unfit & ha_node_bit(choice.node))
+                round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node };
+        else if (due == 0 || choice.node == r->owner || !ha_round_is_due(round, due))
+                round->d->statuses[i] = (HaStatus) { HA_REASON_CUT_OFF, r->owner, due };
+        else if (f->reach == HA_REACH_FAILS && r->failed_moves <= HA_MOVE_REPEATS)
+                begin_move(round, i, choice.node, false);
+        else
+                set_reason(round, i, HA_REASON_NODE_NEEDED);
+}
+
 static bool lacks_storage(const HaCluster *c, int i, int node)
 {
         for (size_t k = 0; k < c->facts[i].n_storages; k++)
@@ -208,7 +228,10 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
                 r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;
-                keep_running(round, i);
+                if (round->c->facts[i].reach == HA_REACH_OK)
+                        keep_running(round, i);
+                else
+                        rescue(round, i);
         } else if (r->is_queued) {
                 start(round, i);
         } else if (outcome != HA_OUTCOME_NONE && (unfit || lacks_storage(round->c, i, r->owner))) {

@@ -8,6 +8,8 @@
 const char *const ha_outcome_names[HA_OUTCOME_MOVED + 1] = { "none",   "running", "stopped", "ended",
                                                              "failed", "blocked", "moved" };
 
+static const char *const reach_names[] = { "ok", "fails", "stuck" };
+
 static const JsonField row_fields[] = {
         JSON_STRING(HaReportRow, id, "id", JSON_REQUIRED),
         JSON_UINT(HaReportRow, order, "order"),
@@ -20,6 +22,7 @@ static const JsonField row_fields[] = {
         JSON_BOOL(HaReportRow, has_namesake, "namesake"),
         JSON_BOOL(HaReportRow, is_unfit, "unfit"),
         JSON_STRING(HaReportRow, why_unfit, "why-unfit"),
+        JSON_ENUM(HaReportRow, reach, "reach", reach_names),
         { 0 },
 };
 
@@ -27,6 +30,7 @@ static const JsonField report_fields[] = {
         JSON_CHARS(HaNodeReport, boot_id, "boot", JSON_REQUIRED),
         JSON_UINT(HaNodeReport, memory, "memory"),
         JSON_STRINGS(HaNodeReport, storages, "storages"),
+        JSON_BOOL(HaNodeReport, has_other_guests, "other-guests"),
         JSON_STRUCTS(HaNodeReport, rows, "resources", row_fields),
         { 0 },
 };

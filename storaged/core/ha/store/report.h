@@ -19,6 +19,7 @@ typedef struct HaReportRow {
         bool has_namesake;      /* another domain has its name there */
         bool is_unfit;          /* it would not start there */
         char *why_unfit;        /* or NULL */
+        enum ha_reach reach;
 } HaReportRow;
 
 /*
@@ -27,9 +28,10 @@ typedef struct HaReportRow {
  * has nothing of it: a missing row means that the node has not looked yet.
  */
 typedef struct HaNodeReport {
-        char boot_id[40]; /* "": there is no report */
-        uint64_t memory;  /* HaNodeFacts.memory */
-        StrList storages; /* those that are active */
+        char boot_id[40];      /* "": there is no report */
+        uint64_t memory;       /* HaNodeFacts.memory */
+        StrList storages;      /* those that are active */
+        bool has_other_guests; /* HaNodeFacts; known only while a guest has lost its disks */
         VEC(HaReportRow) rows;
 } HaNodeReport;
 

@@ -484,6 +484,18 @@ export const reasons = catalogue({
     '{name} 优先使用其他节点，会将它迁回。',
     '{name} віддає перевагу іншому вузлу й повернуло б її.',
   ],
+  'cut-off': [
+    'It has lost its disks on {name}, and restarts elsewhere unless they return.',
+    'Die Disks sind auf {name} ausgefallen. Kehren sie nicht zurück, folgt ein Neustart anderswo.',
+    '它在 {name} 上失去了磁盘；若未恢复，将在其他节点重启。',
+    'Диски на {name} втрачено. Якщо вони не повернуться, буде перезапуск на іншому вузлі.',
+  ],
+  'node-needed': [
+    'Its disks are stuck on {name}, which is still needed. Repair the storage, or fence that node.',
+    'Die Disks hängen auf {name}, der noch gebraucht wird. Speicher reparieren oder Knoten fencen.',
+    '其磁盘卡在仍被需要的 {name} 上。请修复存储或隔离该节点。',
+    'Диски зависли на {name}, який ще потрібен. Відновіть сховище або ізолюйте вузол.',
+  ],
   namesake: [
     '{name} has another guest of the same name.',
     'Auf {name} gibt es einen anderen Gast mit demselben Namen.',

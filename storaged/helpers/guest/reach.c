@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A reader outlives the call and this process. For as long as it lives, that one read has not returned. */
+#include "helpers/guest/reach.h"
+
+#include <fcntl.h>
+#include <stdalign.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "host/guest-process.h"
+#include "wire/json-rows.h"
+
+#define PATIENCE_USEC (5 * USEC_PER_SEC)
+#define POLL_USEC (10 * USEC_PER_MSEC)
+#define COMMAND_LINE_MAX (1u << 20)
+#define EXIT_LOST 3
+
+/* 0 or -errno. The mode of a link in /proc/PID/fd is that of the descriptor. */
+static int read_disk(const char *link)
+{
+        alignas(4096) static char block[4096];
+        AUTO(closep) int fd = -EBADF;
+        struct stat st;
+
+        if (lstat(link, &st) < 0 || (st.st_mode & 0600) != 0600)
+                return 0;
+        if (stat(link, &st) < 0)
+                return -errno;
+        if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
+                return 0;
+        fd = open(link, O_RDONLY | O_DIRECT | O_CLOEXEC);
+        return fd < 0 || read(fd, block, sizeof(block)) < 0 ? -errno : 0;
+}
+
+/* Other errors, such as those of root_squash, say nothing about the guest. */
+static bool is_loss(int code)
+{
+        return code == -EIO || code == -ESTALE || code == -ENOTCONN || code == -ENXIO || code == -ENOLINK ||
+               code == -ETIMEDOUT || code == -EHOSTDOWN || code == -ESHUTDOWN;
+}
+
+static int run_reader(pid_t guest)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        bool has_lost = false;
+        char path[64];
+
+        (void) setsid();
+        (void) close_range(0, ~0U, 0);
+        (void) snprintf(path, sizeof(path), "/proc/%d/fd", guest);
+        (void) fs_list_dir(path, &names); /* it may have ended */
+        for (size_t i = 0; i < names.n; i++) {
+                (void) snprintf(path, sizeof(path), "/proc/%d/fd/%s", guest, names.items[i]);
+                has_lost |= is_loss(read_disk(path));
+        }
+        return has_lost ? EXIT_LOST : 0;
+}
+
+static bool has_remote_disks(pid_t guest)
+{
+        static const char *const signs[] = { "\"driver\":\"rbd\"", "driver=rbd", "file=rbd:", NULL };
+        AUTO(freep) char *path = NULL, *line = NULL;
+        size_t len = 0;
+
+        if (str_printf(&path, "/proc/%d/cmdline", guest) < 0 || fs_read_file(path, COMMAND_LINE_MAX, &line, &len) < 0)
+                return false;
+        for (const char *const *sign = signs; *sign; sign++)
+                if (memmem(line, len, *sign, strlen(*sign)))
+                        return true;
+        return false;
+}
+
+static json_object *find_row(json_object *rows, pid_t guest)
+{
+        JSON_EACH (row, rows)
+                if (json_get_int(row, "pid", 0) == guest)
+                        return row;
+        return NULL;
+}
+
+static int begin(json_object *before, pid_t guest, json_object *rows)
+{
+        json_object *reader = json_get(find_row(before, guest), "reader"), *row = json_push_object(rows);
+        AUTO(freep) char *started = NULL;
+        pid_t pid;
+
+        if (json_add_int(row, "pid", guest) < 0 || json_add_bool01(row, "remote", has_remote_disks(guest)) < 0)
+                return -ENOMEM;
+        if (reader && !guest_process_has_ended(reader, 0))
+                return json_add(row, "reader", json_object_get(reader));
+        pid = fork();
+        if (pid < 0)
+                return -errno;
+        if (pid == 0)
+                _exit(run_reader(guest));
+        reader = json_ensure(row, "reader", json_object_new_object);
+        (void) guest_process_get_start(pid, &started); /* it may have ended already */
+        return json_add_int(reader, "pid", pid) ?: json_add_string(reader, "started", started);
+}
+
+static int finish(json_object *row, uint64_t deadline)
+{
+        pid_t reader = (pid_t) json_get_int(json_get(row, "reader"), "pid", 0), ended;
+        int status = 0;
+
+        while ((ended = waitpid(reader, &status, WNOHANG)) == 0 && now_usec() < deadline)
+                (void) usleep(POLL_USEC);
+        if (ended != reader)
+                return 0;
+        json_object_object_del(row, "reader");
+        return json_add_bool01(row, "fails", WIFEXITED(status) && WEXITSTATUS(status) == EXIT_LOST);
+}
+
+int reach_read(const char *root, json_object *args, json_object **ret)
+{
+        AUTO_JSON *all = json_object_new_array(), *rows = json_object_new_array();
+        json_object *before = json_get(args, "before");
+        int r = rows ? guest_process_list_qemu(root, all) : -ENOMEM;
+        uint64_t deadline;
+
+        JSON_EACH (pid, json_get(args, "pids"))
+                if (r >= 0)
+                        r = begin(before, json_object_get_int(pid), rows);
+        JSON_EACH (qemu, all) {
+                pid_t pid = (pid_t) json_get_int(qemu, "pid", 0);
+
+                if (r >= 0 && !find_row(rows, pid))
+                        r = begin(before, pid, rows);
+        }
+        deadline = now_usec() + PATIENCE_USEC;
+        JSON_EACH (row, rows)
+                if (r >= 0)
+                        r = finish(row, deadline);
+        *ret = TAKE(rows);
+        return r;
+}
