@@ -129,7 +129,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
         return 0;
 }
 
-int job_check_no_newer_overlay(Job *j, const Guest *g, uint64_t known_s, struct storaged_error *err)
+int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, json_object *tops, struct storaged_error *err)
 {
         GUEST_EACH_NEED (disk, g) {
                 AUTO_JSON *args = NULL, *answer = NULL;
@@ -142,7 +142,9 @@ int job_check_no_newer_overlay(Job *j, const Guest *g, uint64_t known_s, struct 
                 r = args ? job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, &answer, err) : error_oom(err);
                 if (r < 0)
                         return r;
-                if (json_get(answer, "overlay"))
+                if (json_add_string(tops, disk->slot, json_get_string(answer, "overlay")) < 0)
+                        return error_oom(err);
+                if (json_get(answer, "overlay") && !json_get_bool(answer, "certain", false))
                         return error_set(
                                 err, -ESTALE,
                                 "the overlay %s is newer than disk %s, and may have its last writes: give the guest "

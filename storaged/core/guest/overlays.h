@@ -8,7 +8,10 @@
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err);
 /* Only those in the directory of that volume, where libvirt puts them. */
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err);
-/* -ESTALE if the guest may have gone on to an external snapshot since `known_s`, when this definition was current. */
-int job_check_no_newer_overlay(Job *j, const Guest *g, uint64_t known_s, struct storaged_error *err);
+/*
+ * The guest may have gone on to external snapshots since `known_s`, when this definition was current. `tops` gets
+ * {SLOT: the newest layer}. -ESTALE: there is a newer overlay, but it may not be the guest's.
+ */
+int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, json_object *tops, struct storaged_error *err);
 /* Pure. Borrowed, or NULL. */
 const Need *overlays_get(const Inventory *v, const char *volid);

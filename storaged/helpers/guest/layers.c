@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "wire/guest.h"
@@ -306,27 +307,58 @@ static int is_overlay_of(const char *path, const char *image)
         return r == -ENOMEM || file_has_same_stem(path, image) ? r : 0;
 }
 
-int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
+/* Appends the overlays beside an image that were written after it, and in that second or later. */
+static int list_newer(const char *image, uint64_t after_s, StrList *ret)
 {
-        AUTO(freep)
-        char *real = realpath(image, NULL), *dir = real ? strndup(real, (size_t) (strrchr(real, '/') - real)) : NULL;
+        AUTO(freep) char *dir = strndup(image, (size_t) (strrchr(image, '/') - image));
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        const uint64_t image_ns = real ? get_mtime_ns(real) : 0;
-        int r = dir ? fs_list_dir(dir, &names) : 0; /* the start reports a missing image */
+        const uint64_t image_ns = get_mtime_ns(image);
+        int r = dir ? fs_list_dir(dir, &names) : -ENOMEM;
 
-        *ret = json_object_new_object();
         for (size_t i = 0; r == 0 && i < names.n; i++) {
                 AUTO(freep) char *path = NULL;
-                char shown[PATH_MAX];
                 uint64_t written_ns;
 
                 r = str_printf(&path, "%s/%s", dir, names.items[i]);
                 written_ns = r < 0 || is_ignored(names.items[i]) ? 0 : get_mtime_ns(path);
                 /* The cluster file system keeps whole seconds, so within that second the order is unknown. */
                 if (written_ns > 0 && written_ns / 1000000000 >= after_s && written_ns >= image_ns)
-                        r = is_overlay_of(path, real);
+                        r = is_overlay_of(path, image);
                 if (r > 0)
-                        return json_add_string(*ret, "overlay", str_show(path, strlen(path), shown, sizeof(shown)));
+                        r = strlist_adds(ret, path);
+        }
+        return r;
+}
+
+/*
+ * libvirt names a snapshot by replacing the suffix of its base. Any other overlay may be a clone, or the scratch file
+ * of a backup, which holds old data and by default has a suffix appended.
+ */
+static bool is_snapshot_of(const char *overlay, const char *image)
+{
+        return file_has_same_stem(overlay, image) && !str_skip(str_skip(overlay, image) ?: "", ".") &&
+               !strstr(strrchr(overlay, '/'), "scratch") && json_is_utf8(overlay, strlen(overlay));
+}
+
+int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *top = realpath(image, NULL); /* the start reports a missing image */
+        bool is_certain = true;
+        int r = 0;
+
+        *ret = json_object_new_object();
+        for (unsigned depth = 1; r == 0 && top && is_certain; depth++) {
+                AUTO(strlist_deinit) StrList newer = STRLIST_INIT;
+                char shown[PATH_MAX];
+                const char *next;
+
+                r = list_newer(top, after_s, &newer);
+                if (newer.n == 0)
+                        break;
+                next = newer.items[0];
+                is_certain = r == 0 && newer.n == 1 && depth < DEPTH_MAX && is_snapshot_of(next, top);
+                r = json_add_string(*ret, "overlay", is_certain ? next : str_show(next, strlen(next), shown, sizeof(shown)))
+?: json_add_bool01(*ret, "certain", is_certain) ?: str_set(&top, next);
         }
         return r < 0 && r != -EACCES && r != -ENOENT
                        ? error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r))

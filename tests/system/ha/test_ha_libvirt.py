@@ -219,18 +219,19 @@ class Libvirt(LibvirtCase):
         published = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").stat().st_mtime
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         overlay = Path(self.disk).with_suffix(".nightly")
+        self.n1.virsh("snapshot-create-as", "web", "later", "--disk-only", "--no-metadata")
         self.n1.d.kill = lambda: None
         self.n1.lose_power()
         # The closest call: the overlay was last written in the second in which the definition was published.
         os.utime(self.disk, (published - 1, published - 1))
         os.utime(overlay, (published, published))
-        self.wait(lambda: overlay.name in self.ha("status").out, "HA names the overlay")
+        rival = overlay.with_suffix(".clone")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.disk, str(rival))
+        self.wait(lambda: "may have its last writes" in self.ha("status").out, "HA can't choose between two overlays")
         self.assertEqual(self.running("web"), [])
-        heir, = (n for n in (self.n2, self.n3) if n.has("web"))
-        xml = Path(self.tmp, "edited.xml")
-        xml.write_text(heir.virsh("dumpxml", "web").out.replace(self.disk, str(overlay)).replace("type='raw' cache", "type='qcow2' cache"))
-        heir.virsh("define", xml)
-        self.wait(lambda: self.running("web") == [heir], "it runs on the overlay")
+        rival.unlink()
+        self.wait(lambda: any("OK" in self.results(n, "hastart") for n in (self.n2, self.n3)), "it runs")
+        self.assertIn(str(overlay.with_suffix(".later")), self.running("web")[0].virsh("domblklist", "web").out)
 
     def test_a_guest_fails_over_as_it_was_last_edited_and_moved_and_its_old_node_drops_it(self):
         self.n1.virsh("autostart", "web")

@@ -4,6 +4,7 @@
 #include "core/ha/failover/runner.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "core/config/config.h"
 #include "core/guest/inventory.h"
 #include "core/guest/overlays.h"
@@ -138,10 +139,20 @@ static int look_at_copy(Core *c, void *data, struct storaged_error *err)
 static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         AUTO(portable_deinit) Portable p = { 0 };
+        AUTO_JSON *args = json_object_new_object();
+        json_object *tops = json_ensure(args, "tops", json_object_new_object);
         Published copy = { g->id };
         int r = job_aside(j, look_at_copy, &copy, err) ?: job_portable_read(j, g->name, &p, err);
 
-        return r < 0 ? r : job_check_no_newer_overlay(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, err);
+        if (r >= 0)
+                r = tops ? job_find_newer_overlays(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, tops, err)
+                         : error_oom(err);
+        if (r < 0 || json_object_object_length(tops) == 0)
+                return r;
+        json_object_object_foreach (tops, slot, path)
+                log_warning("%s: disk %s continues on the newer overlay %s", g->id, slot, json_object_get_string(path));
+        return job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err)
+                       ?: error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
 }
 
 /* The hook activates its volumes. */

@@ -7,6 +7,7 @@
 #include "base/macro.h"
 #include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "wire/json-build.h"
 
 int lifecycle_find(virConnect *connection, json_object *args, virDomain **ret, struct storaged_error *err)
 {
@@ -114,6 +115,24 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
         return domain ? 0 : domain_fail("store the definition", err);
 }
 
+/* All disks change at once. libvirt reads their chains from the images. */
+static int set_overlays(virDomain *domain, json_object *tops, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+
+        if (r < 0)
+                return r;
+        DISK_EACH (disk, doc) {
+                const char *path = json_get_string(tops, xml_get(xml_child(disk, "target"), "dev") ?: "");
+                AUTO_JSON *target = path ? TEXTS("path", path, "format", "qcow2") : NULL;
+
+                if (r >= 0 && path)
+                        r = target ? disk_xml_set_source(virDomainGetConnect(domain), disk, target, err) : -ENOMEM;
+        }
+        return r < 0 ? r : domain_store(virDomainGetConnect(domain), doc, err);
+}
+
 static const struct {
         const char *name;
         int (*run)(virDomain *domain, struct storaged_error *err);
@@ -143,6 +162,8 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                 return r ?: describe(domain, true, ret, err) ?: snapshots_read(domain, *ret, err) ?: checkpoints_read(domain, *ret, err);
         if (str_eq(op, "set-history"))
                 return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        if (str_eq(op, "set-overlays"))
+                return r < 0 ? r : set_overlays(domain, json_get(args, "tops"), err);
         if (str_eq(op, "get-checkpoints"))
                 return r < 0 ? r : checkpoints_read(domain, *ret = json_object_new_object(), err);
         if (str_eq(op, "prune-checkpoints"))
