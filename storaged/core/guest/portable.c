@@ -7,22 +7,26 @@
 
 #include <ctype.h>
 
+#include "core/config/config.h"
 #include "core/guest/places.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/switch.h"
 #include "core/guest/volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 void portable_deinit(Portable *p)
 {
         domain_deinit(&p->domain);
         guest_deinit(&p->guest);
+        strlist_deinit(&p->shared);
 }
 
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
 {
+        const Core *c = job_get_core(j);
         AUTO_JSON *answer = NULL;
         int r = job_domain_read(j, name, &ret->domain, err);
 
@@ -36,6 +40,10 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
                 return error_set(err, -ESRCH, "guest %s is no longer defined", name);
         if (guest_from_json(answer, &ret->guest) < 0)
                 return error_oom(err);
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && strlist_adds(&ret->shared, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        ret->carries_firmware = !ha_has_older_node(c);
         GUEST_EACH_NEED (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
@@ -79,6 +87,13 @@ bool portable_is_interchangeable(const char *volid)
         return strstr(volid, ":iso/") || strstr(volid, ":snippets/");
 }
 
+/* The installer's image, typically. On a node that lacks it, the guest starts with an empty drive. */
+static bool is_dispensable(const Need *n)
+{
+        return n->is_cdrom && n->path && path_is_local(n->path) && !path_is_device(n->path) &&
+               (!n->volid || portable_is_interchangeable(n->volid));
+}
+
 /* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
 static int check_need(const Need *n, const StrList *shared, struct storaged_error *err)
 {
@@ -86,7 +101,7 @@ static int check_need(const Need *n, const StrList *shared, struct storaged_erro
         bool has_data = n->role == NEED_BACKING || n->role == NEED_DATA_FILE || n->role == NEED_DIRECTORY ||
                         (n->is_drive && !n->is_readonly);
 
-        if (!need_is_current(n) || is_shared(n, shared))
+        if (!need_is_current(n) || is_shared(n, shared) || is_dispensable(n))
                 return 0;
         if (n->is_cdrom)
                 return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
@@ -97,32 +112,56 @@ static int check_need(const Need *n, const StrList *shared, struct storaged_erro
         return 0;
 }
 
-/* libvirt has formatted the XML, and has escaped the user's texts in it. */
-int portable_check(const Portable *p, const StrList *shared, struct storaged_error *err)
+static bool has_local_nvram(const Portable *p)
 {
         const char *xml = p->domain.xml ?: "";
-        bool has_nvram = strstr(xml, "<nvram") || ((strstr(xml, " firmware='efi'") || strstr(xml, " type='pflash'")) &&
-                                                   !strstr(xml, " stateless='yes'"));
+        bool has_flash =
+                (strstr(xml, " firmware='efi'") || strstr(xml, " type='pflash'")) && !strstr(xml, " stateless='yes'");
+
+        return (has_flash || strstr(xml, "<nvram")) && !has_shared(&p->guest, NEED_NVRAM, &p->shared);
+}
+
+static bool has_local_tpm(const Portable *p)
+{
+        return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, NEED_TPM, &p->shared);
+}
+
+/* libvirt has formatted the XML, and has escaped the user's texts in it. */
+int portable_check(const Portable *p, struct storaged_error *err)
+{
+        const char *xml = p->domain.xml ?: "";
 
         if (!p->domain.is_persistent)
                 return error_set(err, -EINVAL, "it is transient: define it with virsh define");
         if (strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
             strstr(xml, "<backend type='passthrough'"))
                 return error_set(err, -EINVAL, "it uses a device of its host: detach that");
-        if (has_nvram && !(p->carries_firmware && has_default_nvram(xml)) && !has_shared(&p->guest, NEED_NVRAM, shared))
+        if (has_local_nvram(p) && !(p->carries_firmware && has_default_nvram(xml)))
                 return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
-        if (strstr(xml, "<tpm ") && !(p->carries_firmware && has_default_tpm(xml)) &&
-            !has_shared(&p->guest, NEED_TPM, shared))
+        if (has_local_tpm(p) && !(p->carries_firmware && has_default_tpm(xml)))
                 return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
         GUEST_EACH_NEED (n, &p->guest)
-                if (check_need(n, shared, err) < 0)
+                if (check_need(n, &p->shared, err) < 0)
                         return -EINVAL;
         return 0;
 }
 
+/* Another node would start the guest all the same, on a file of its own or with blank firmware. Borrowed, or NULL. */
+static const char *find_local_data(const Portable *p)
+{
+        GUEST_EACH_NEED (n, &p->guest)
+                if (need_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
+                    path_is_local(n->path) && !path_is_device(n->path))
+                        return n->path;
+        if (has_local_nvram(p) && !has_default_nvram(p->domain.xml))
+                return "NVRAM";
+        return has_local_tpm(p) && !has_default_tpm(p->domain.xml) ? "TPM" : NULL;
+}
+
 int portable_make_profile(const Portable *p, HaProfile *ret)
 {
-        int r = 0;
+        const char *local = find_local_data(p);
+        int r = local ? str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local) : 0;
 
         ret->is_known = ret->can_migrate = true;
         ret->memory = p->domain.memory;
@@ -132,14 +171,37 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
 
                 if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
                         r = strlist_adds(&ret->volumes, n->volid);
+                if (is_dispensable(n) && !is_shared(n, &p->shared))
+                        continue;
                 if (r >= 0 && n->volid && need_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0 &&
                     !strlist_has(&ret->storages, storage))
                         r = strlist_adds(&ret->storages, storage);
         }
+        if (r >= 0 && !p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
+                r = strlist_adds(&ret->storages, HA_FIRMWARE_STORAGE);
         return r;
 }
 
 /* --- the copy in the cluster */
+
+int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s.%s.xml", id, suffix) < 0)
+                return error_oom(err);
+        return record_store_text(&c->paths, RECORD_HA_SYNCED, name, xml, NULL, err);
+}
+
+int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = domain_look(job_get_core(j), "etc", name).inode == 0 ? -ESRCH : job_domain_read(j, name, &d, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        return definition_set_aside(job_get_core(j), id, d.uuid, d.xml, err);
+}
 
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
@@ -156,10 +218,24 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
                 if (r < 0 && r != -ESRCH)
                         return r;
         }
-        r = domain.is_persistent ? 0 : job_domain_define(j, copy, err);
+        r = domain.is_persistent ? 0 : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, copy, err);
         if (r >= 0)
-                r = job_domain_restore_history(j, name, copy, err);
+                r = job_domain_restore_history(j, name, copy, !domain.is_persistent, err);
         return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+}
+
+static int make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        GUEST_EACH_NEED (n, &p->guest)
+                if (need_is_current(n) && n->is_configured && is_dispensable(n) && !is_shared(n, &p->shared) &&
+                    json_add_bool01(json_ensure(args, "slots", json_object_new_object), n->slot, true) < 0)
+                        return error_oom(err);
+        if (!json_get(args, "slots"))
+                return 0;
+        return job_domain_call(j, "domain-make-optional", name, args, NULL, err)
+                       ?: job_domain_read(j, name, &p->domain, err);
 }
 
 static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -174,6 +250,9 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
+        r = make_media_optional(j, name, &p, err);
+        if (r < 0)
+                return r;
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         /* The profile first: the proofs must cover every storage that the copy names. */

@@ -9,8 +9,8 @@
 typedef struct Portable {
         Domain domain;
         Guest guest;
-        bool carries_firmware; /* all nodes can take over the UEFI variables and TPM state that libvirt keeps by default
-                                */
+        StrList shared;        /* the ids of the shared storages */
+        bool carries_firmware; /* all nodes can take its UEFI variables and TPM state over */
 } Portable;
 
 void portable_deinit(Portable *p);
@@ -18,8 +18,8 @@ void portable_deinit(Portable *p);
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
 /* Whether any node's copy of this local volume will do: it is an ISO image or a snippet. */
 bool portable_is_interchangeable(const char *volid);
-/* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. `shared`: the ids of storages. */
-int portable_check(const Portable *p, const StrList *shared, struct storaged_error *err);
+/* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. */
+int portable_check(const Portable *p, struct storaged_error *err);
 /* Pure. Fills a zeroed profile. 0 or -ENOMEM. */
 int portable_make_profile(const Portable *p, HaProfile *ret);
 
@@ -33,5 +33,10 @@ int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 /* job_domain_publish_firmware() for the owner of the HA resource `id`. */
 int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
                                     struct storaged_error *err);
+/* Keeps a definition that is about to be deleted or replaced on this node, as ID.SUFFIX.xml. */
+int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml,
+                         struct storaged_error *err);
+/* That of the local domain, if there is one; the suffix is its UUID. */
+int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err);
 /* This node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);

@@ -82,15 +82,64 @@ static int set_firmware(json_object *record, json_object *from, struct storaged_
         return 0;
 }
 
-static int call_firmware(Job *j, const char *op, const char *xml, json_object *record, json_object **ret,
-                         struct storaged_error *err)
+static bool is_outdated(Job *j, const char *uuid, json_object *record)
+{
+        AUTO(freep) char *text = NULL;
+
+        return record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, uuid, &text, NULL) >= 0 && text &&
+               str_eq(text, json_text(json_get(record, "firmware")));
+}
+
+/*
+ * This node remembers a copy that it has failed to update. Its own files are newer than that copy, even after the guest
+ * has been elsewhere. `record` NULL: the cluster is up to date.
+ */
+static void note_outdated(Job *j, const char *uuid, json_object *record)
+{
+        const Paths *p = &job_get_core(j)->paths;
+
+        if (!json_get(record, "firmware"))
+                (void) record_remove(p, RECORD_HA_SYNCED, uuid, NULL, NULL);
+        else if (!is_outdated(j, uuid, record))
+                (void) record_store_text(p, RECORD_HA_SYNCED, uuid, json_text(json_get(record, "firmware")) ?: "", NULL,
+                                         NULL);
+}
+
+static int write_firmware(Job *j, const char *uuid, const char *xml, json_object *record, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("xml", xml);
 
-        if (json_add_bool01(args, "replace", !is_ours(j, record)) < 0 ||
+        if (json_add_bool01(args, "replace", !is_ours(j, record) && !is_outdated(j, uuid, record)) < 0 ||
             json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
                 return error_oom(err);
-        return job_domain_call(j, op, NULL, args, ret, err);
+        return job_domain_call(j, "write-firmware", NULL, args, NULL, err);
+}
+
+/* An administrator resets the firmware of a stopped guest by deleting its files. `virsh undefine` deletes them, too. */
+static bool may_be_reset(const Core *c, const char *name)
+{
+        return name && domain_look(c, "etc", name).inode != 0 && domain_look(c, "run", name).inode == 0;
+}
+
+/* *ret is also set with -EFBIG. */
+static int read_firmware(Job *j, json_object *record, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        const char *name = json_get_string(record, "name");
+        const bool may_reset = may_be_reset(job_get_core(j), name);
+        int r;
+
+        if (json_copy_members(args, record, (const char *[]) { "xml", "firmware", NULL }) < 0 ||
+            json_add_bool01(args, "may-reset", may_reset) < 0)
+                return error_oom(err);
+        r = job_domain_call(j, "read-firmware", NULL, args, ret, err);
+        if (r >= 0 && may_reset && !may_be_reset(job_get_core(j), name))
+                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+        if (r >= 0 && get_size(*ret) > RECORD_BYTES_MAX)
+                return error_set(err, -EFBIG,
+                                 "its UEFI variables and TPM state are too large for the cluster directory: put them "
+                                 "on a shared storage");
+        return r;
 }
 
 static int check_room(Core *c, void *data, struct storaged_error *err)
@@ -122,21 +171,35 @@ static int check_growth(Job *j, size_t old_size, json_object *record, struct sto
         return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_aside(j, check_room, NULL, err) : 0;
 }
 
+int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
+{
+        AUTO_JSON *record = TEXTS("xml", xml), *answer = NULL;
+        int r = record ? read_firmware(j, record, &answer, err) : error_oom(err);
+
+        if (r < 0)
+                return r == -EAGAIN ? 0 : r; /* the guest is writing */
+        return json_get(answer, "firmware") ? check_growth(j, 0, answer, err) : 0;
+}
+
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
 {
-        AUTO_JSON *record = NULL, *answer = NULL;
-        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
-        const size_t old_size = get_size(record);
+        AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
+        int r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
 
-        if (r < 0 || !is_ours(j, record))
+        if (r < 0 || (!is_ours(j, old) && !is_outdated(j, uuid, old)))
                 return r;
-        r = call_firmware(j, "read-firmware", json_get_string(record, "xml"), record, &answer, err);
+        r = read_firmware(j, old, &answer, err);
         JSON_EACH (path, json_get(answer, "paths"))
                 if (strlist_adds(ret_paths, json_object_get_string(path)) < 0)
                         return error_oom(err);
-        if (r < 0 || json_object_equal(json_get(answer, "firmware"), json_get(record, "firmware")))
-                return r;
-        return set_firmware(record, answer, err) ?: check_growth(j, old_size, record, err) ?: job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+        if (json_object_deep_copy(old, &record, NULL) < 0)
+                return error_oom(err);
+        if (r >= 0)
+                r = set_firmware(record, answer, err) ?: check_growth(j, get_size(old), record, err);
+        if (r >= 0)
+                r = write_if_changed(j, uuid, record, old, err);
+        note_outdated(j, uuid, r < 0 ? old : is_ours(j, old) ? NULL : record);
+        return r;
 }
 
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
@@ -153,21 +216,8 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         if (!record)
                 return 0;
         drop_history(record);
-        (void) write_if_changed(j, uuid, record, old, err); /* see job_domain_check_firmware() */
+        (void) write_if_changed(j, uuid, record, old, err); /* else see note_outdated() */
         return 0;
-}
-
-/* While the record is another node's, each start here would replace the firmware's state with that copy again. */
-int job_domain_check_firmware(Job *j, const char *uuid, struct storaged_error *err)
-{
-        AUTO_JSON *record = NULL;
-        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
-
-        if (r < 0 || !json_get(record, "firmware") || is_ours(j, record))
-                return r;
-        return error_set(
-                err, -EAGAIN,
-                "the cluster directory has no room for its UEFI variables and TPM state: delete files in /etc/pve");
 }
 
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
@@ -181,21 +231,33 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
         return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
 }
 
+bool job_domain_has_published_snapshots(Job *j, const char *uuid)
+{
+        AUTO_JSON *record = NULL;
+
+        return job_record_read(j, RECORD_DOMAIN, uuid, &record, &(struct storaged_error) STORAGED_ERROR_INIT) >= 0 &&
+               is_ours(j, record) && json_get(record, "snapshots");
+}
+
 /* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
-int job_domain_restore_history(Job *j, const char *name, const char *xml, struct storaged_error *err)
+int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *record = NULL;
         int r = job_domain_get(j, name, &d, err);
 
-        if (r >= 0 && !d.is_active)
+        if (r >= 0)
                 r = job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
-        if (r >= 0 && json_get(record, "firmware"))
-                r = call_firmware(j, "write-firmware", xml, record, NULL, err);
-        /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
-        if (r < 0 || !record || is_ours(j, record) || !str_eq(json_get_string(record, "xml"), xml))
+        if (r < 0 || !record || (is_ours(j, record) && !is_new))
                 return r;
-        r = job_domain_call(j, "domain-set-history", name, record, NULL, err);
+        if (!d.is_active && json_get(record, "firmware"))
+                r = write_firmware(j, d.uuid, xml, record, err);
+        if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
+                note_outdated(j, d.uuid, record);
+        /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
+        if (r < 0 || !str_eq(json_get_string(record, "xml"), xml))
+                return r;
+        r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
         if (r != -EIO)
                 return r;
         log_warning("%s", err->text);

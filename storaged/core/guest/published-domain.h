@@ -11,11 +11,17 @@ extern const Duty publish_domains_duty;
 void publish_domains_end(Core *c);
 /* For the owner of an HA guest. */
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
-/* After that, before a start. -EAGAIN: there was no room to take its UEFI variables and TPM state over. */
-int job_domain_check_firmware(Job *j, const char *uuid, struct storaged_error *err);
-/* Also after it: adds the UEFI variables and the TPM state that it has on this node, and appends their paths. */
+/* Fails if the cluster could not keep the UEFI variables and TPM state of this definition. */
+int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err);
+/* After job_domain_publish(): adds the UEFI variables and the TPM state that it has on this node, and appends their
+ * paths. */
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
 /* This node no longer has the guest. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
-/* Gives a stopped guest its firmware's state, and the snapshots and checkpoints published with this definition. */
-int job_domain_restore_history(Job *j, const char *name, const char *xml, struct storaged_error *err);
+/* Whether the cluster has snapshots of this guest, as this node has published them. */
+bool job_domain_has_published_snapshots(Job *j, const char *uuid);
+/*
+ * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with
+ * this definition. `is_new`: it was just defined, so it lacks them even if this node was the last to publish them.
+ */
+int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err);

@@ -169,16 +169,65 @@ class Libvirt(LibvirtCase):
         self.ha("relocate", "vm:web", "n2")
         self.wait(lambda: self.record("web").get("owner") == "n2", "it is relocated")
         self.ha("set", "vm:web", "--state", "started")
-        self.wait(lambda: self.results(self.n2, "hastart"), "n2 has tried")
-        self.assertNotIn("OK", self.results(self.n2, "hastart"), "its next start would bring back n1's variables")
+        self.wait(lambda: self.results(self.n2, "hastart") == ["OK"], "it starts")
+        self.ha("crm-command", "stop", "vm:web", "0")
+        self.wait_stopped()
+        variables, newer = Path(self.n2.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd"), os.urandom(256 << 10)
+        variables.write_bytes(newer)
+        self.wait(lambda: "with old UEFI variables" in str(self.n2.d.get("/nodes/n2/problems")), "the old copy is reported")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.results(self.n2, "hastart") == ["OK"] * 2, "it starts again")
+        self.assertEqual((json.loads(record.read_text())["node"], variables.read_bytes()[-64:]), ("n1", newer[-64:]))
         for i in range(4):
             record.with_name(f"{i}.json").unlink()
-        self.wait(lambda: "OK" in self.results(self.n2, "hastart"), "it starts")
-        self.assertEqual(json.loads(record.read_text())["node"], "n2")
+        self.wait(lambda: "with old UEFI variables" not in str(self.n2.d.get("/nodes/n2/problems")), "it is copied")
         with Path(self.n2.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd").open("ab") as f:
             f.write(os.urandom(256 << 10))
         self.wait(lambda: "TPM state to the cluster: the copies" in self.n2.d.log, "the rest is kept for the leases")
         self.assertLess(record.stat().st_size, 400 << 10)
+
+    def test_uefi_variables_that_are_too_large_deleted_or_behind_a_link(self):
+        uuid = self.n1.virsh("domuuid", "web").out.strip()
+        record = Path(self.n1.pve, f"priv/storaged/domains/{uuid}.json")
+        self.edit(self.n1, "<os>", "<os firmware='efi'>")
+        file, link = (Path(n.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd") for n in (self.n1, self.n2))
+        file.write_bytes(os.urandom(2 << 20))
+        self.cli_refused(self.ha("add", "vm:web", check=False), text="too large")
+        file.write_bytes(b"older")
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        file.unlink()
+        self.wait(lambda: not json.loads(record.read_text())["firmware"].get("nvram"), "the reset is published")
+        self.assertFalse(file.exists())
+        file.write_bytes(b"older")
+        Path(self.n2.pve, "shared.fd").write_bytes(b"newer")
+        link.symlink_to(Path(self.n2.pve, "shared.fd"))
+        self.ha("relocate", "vm:web", "n2")
+        self.wait(lambda: json.loads(record.read_text())["node"] == "n2", "n2 has taken it over")
+        self.assertEqual(link.read_bytes(), b"newer")
+        self.wait(lambda: not self.n1.has("web"), "n1 has undefined it")
+        self.assertIn(self.disk, Path(self.n1.root, f"var/lib/storaged/ha-definitions/vm:web.{uuid}.xml").read_text())
+
+    def test_local_iso_images_and_a_hung_libvirtd_do_not_keep_a_guest_from_ha(self):
+        images = [Path(self.tmp, "windows.iso"), Path(self.tmp, "own/template/iso/drivers.iso")]
+        images[1].parent.mkdir(parents=True)
+        self.n1.d.post("/storage", type="dir", storage="own", path=os.path.join(self.tmp, "own"), content="iso")
+        for image, slot in zip(images, ("hdc", "hdd")):
+            image.write_bytes(bytes(1 << 20))
+            self.n1.virsh("attach-disk", "web", str(image), slot, "--type", "cdrom", "--config")
+        self.n1.virsh("start", "web")
+        self.n3.libvirtd.process.send_signal(signal.SIGSTOP)
+        self.add()
+        self.n3.libvirtd.process.send_signal(signal.SIGCONT)
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        for image in images:
+            image.unlink()
+        heir = self.wait_runs("web", self.n2, self.n3)
+        images[0].write_bytes(bytes(1 << 20))
+        heir.virsh("attach-disk", "web", str(images[0]), "vdb", "--config")
+        self.n1.power_on()
+        self.wait(lambda: "windows.iso' is not on a shared storage" in self.ha("plan").out, "a local disk ties it, although all have that path")
 
     def test_snapshots_and_checkpoints_follow_a_guest_that_is_relocated(self):
         self.use_qcow2()
@@ -188,11 +237,21 @@ class Libvirt(LibvirtCase):
         record = Path(self.n2.pve, "priv/storaged/domains", self.n1.virsh("domuuid", "web").out.strip() + ".json")
         self.wait(record.exists, "a guest without HA is published, too")
         self.add()
-        self.ha("relocate", "vm:web", "n3")
-        self.wait_only_on(self.n3)
+        del self.guests["web"]  # the target's QEMU runs beside the source's
+        self.ha("migrate", "vm:web", "n2")
+        self.wait_only_on(self.n2)
+        self.wait(lambda: json.loads(record.read_text())["node"] == "n2", "n2 has taken it over")
+        self.ha("crm-command", "stop", "vm:web", "0")
+        self.wait_stopped()
+        self.n1.libvirtd.kill()  # so the guest returns before another node has published it
+        for old, new in ((self.n2, self.n1), (self.n1, self.n2), (self.n2, self.n3)):
+            self.wait(lambda new=new: self.ha("relocate", "vm:web", new.name, check=False).rc == 0, "it may move")
+            self.wait(lambda old=old, new=new: not old.has("web") and (new is self.n1 or new.has("web")), "it has moved")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.results(self.n3, "hastart"), "it runs")
         self.assertEqual(self.n3.virsh("snapshot-list", "web", "--name").out.split(), ["first", "second"])
         self.assertEqual(self.n3.virsh("snapshot-current", "web", "--name").out.strip(), "first")
-        self.ha("set", "vm:web", "--state", "stopped")
+        self.ha("crm-command", "stop", "vm:web", "0")
         self.wait_stopped()
         self.ha("remove", "vm:web")
         self.n3.virsh("undefine", "web", "--snapshots-metadata")
@@ -437,6 +496,7 @@ class Libvirt(LibvirtCase):
         self.write_ha("resources.cfg", "")
         self.ha("remove", "vm:web")
         self.assertEqual((definition.exists(), self.record("web")), (False, {}))
+        self.assertIn(self.disk, Path(self.witness().root, "var/lib/storaged/ha-definitions/vm:web.removed.xml").read_text())
 
     def test_another_guest_of_the_same_name_is_left_alone_and_its_node_avoided(self):
         def is_reported():

@@ -20,9 +20,9 @@ static const char *check(const char *xml, Need need)
 {
         static struct storaged_error err;
         Need needs[] = { DISK("san:vm-1-disk-0"), need };
-        const Portable p = { { .xml = (char *) xml, .is_persistent = true }, { .needs = { needs, 2 } } };
+        const Portable p = { { .xml = (char *) xml, .is_persistent = true }, { .needs = { needs, 2 } }, shared };
 
-        return portable_check(&p, &shared, &err) < 0 ? err.text : "";
+        return portable_check(&p, &err) < 0 ? err.text : "";
 }
 
 static void disks_must_be_shared(void **state)
@@ -35,7 +35,9 @@ static void disks_must_be_shared(void **state)
         assert_non_null(strstr(check("", (Need) { NEED_DISK, "vdb", .path = "/srv/a", .is_drive = true }), "'/srv/a'"));
         assert_non_null(strstr(check("", (Need) { NEED_BACKING, "vda", .path = "/srv/base", .is_readonly = true }),
                                "'/srv/base'"));
-        assert_non_null(strstr(check("", (Need) { NEED_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "eject it"));
+        assert_non_null(
+                strstr(check("", (Need) { NEED_DISK, "hdc", .path = "/dev/sr0", .is_cdrom = true }), "eject it"));
+        assert_string_equal(check("", (Need) { NEED_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "");
         assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .path = "/boot/vmlinuz" }), "");
         assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .volid = "local:snippets/vmlinuz" }), "");
         assert_non_null(strstr(check("", (Need) { NEED_FILE, "kernel", .volid = "local:1/vmlinuz" }), "move it"));
@@ -56,7 +58,7 @@ static void local_state_and_devices_are_refused(void **state)
         assert_string_equal(check("<os firmware='efi'><loader stateless='yes'/>", none), "");
         assert_string_equal(check("<nvram>/mnt/pve/filer/images/1/vars.raw</nvram>", nvram), "");
         assert_string_equal(check("<description>&lt;hostdev x</description>", none), "");
-        assert_int_equal(portable_check(&(Portable) { 0 }, &shared, NULL), -EINVAL);
+        assert_int_equal(portable_check(&(Portable) { 0 }, NULL), -EINVAL);
 }
 
 static void a_profile_names_each_storage_once(void **state)
@@ -70,6 +72,21 @@ static void a_profile_names_each_storage_once(void **state)
         assert_int_equal(profile.storages.n, 2);
         assert_true(strlist_has(&profile.storages, "san") && strlist_has(&profile.storages, "filer"));
         assert_int_equal(profile.memory, 5);
+}
+
+static void a_profile_shows_what_was_added_after_the_check(void **state)
+{
+        Need disk = { NEED_DISK, "vdb", .path = "/srv/a", .is_drive = true, .is_configured = true };
+        Portable p = { { .xml = "<os firmware='efi'>" } };
+        AUTO(ha_profile_deinit) HaProfile beside_older = { 0 }, tied = { 0 };
+
+        (void) state;
+        assert_int_equal(portable_make_profile(&p, &beside_older), 0);
+        assert_true(strlist_has(&beside_older.storages, HA_FIRMWARE_STORAGE) && !beside_older.tie);
+        p.carries_firmware = true;
+        p.guest = (Guest) { .needs = { &disk, 1 } };
+        assert_int_equal(portable_make_profile(&p, &tied), 0);
+        assert_true(tied.storages.n == 0 && strstr(tied.tie, "/srv/a"));
 }
 
 static void a_lease_is_taken_only_with_a_proof(void **state)
@@ -164,6 +181,7 @@ int main(void)
                 cmocka_unit_test(disks_must_be_shared),
                 cmocka_unit_test(local_state_and_devices_are_refused),
                 cmocka_unit_test(a_profile_names_each_storage_once),
+                cmocka_unit_test(a_profile_shows_what_was_added_after_the_check),
                 cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
                 cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
                 cmocka_unit_test(a_copy_writes_to_a_shared_volume_of_the_guest),

@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
+#include "core/guest/portable.h"
 #include "core/ha/failover/adopt.h"
 #include "core/ha/failover/setup.h"
 #include "core/ha/rules/command.h"
@@ -146,6 +147,17 @@ static bool has_definition(Job *j, const char *id)
         return job_ha_definition_read(j, id, &xml, &ignored) >= 0 && xml;
 }
 
+/* The guest's node may be dead, so this may be the only definition within reach. */
+static int forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = NULL;
+        int r = job_ha_definition_read(j, id, &xml, err);
+
+        if (r >= 0 && xml)
+                r = definition_set_aside(job_get_core(j), id, "removed", xml, err);
+        return r < 0 ? r : job_ha_store_forget(j, s, id, err);
+}
+
 int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
 {
         bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
@@ -164,17 +176,17 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         r = r ?: apply(&s, edit, &t, err);
         if (r == -ENOENT && is_removal && s.lock && has_definition(j, edit->id)) { /* its section was deleted by hand */
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
-                return job_ha_store_forget(j, &s, edit->id, err);
+                return forget(j, &s, edit->id, err);
         }
         if (r >= 0 && is_resource && edit->kind == HA_EDIT_SET)
                 r = check_set(&s, edit, err);
         if (r >= 0 && is_new)
-                r = job_ha_store_forget(j, &s, edit->id, err);
+                r = forget(j, &s, edit->id, err);
         r = r ?: write_texts(j, &s, &t, err);
         if (r >= 0 && is_removal) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and does no harm */
 
-                (void) job_ha_store_forget(j, &s, edit->id, &ignored);
+                (void) forget(j, &s, edit->id, &ignored);
         }
         return r;
 }

@@ -354,6 +354,8 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
                 if (core_find_usable(c, s->id, NULL) && storage_get_status(c, s)->state == STORAGE_ACTIVE)
                         n = strlist_adds(&report.storages, s->id);
         }
+        if (n >= 0)
+                n = strlist_adds(&report.storages, HA_FIRMWARE_STORAGE);
         LIST_FOREACH (r, &a->residents, entry)
                 n = n < 0 ? n : add_row(&report, r);
         a->has_reported = true;

@@ -6,6 +6,7 @@
 
 #include "base/macro.h"
 #include "core/ha/failover/presence.h"
+#include "core/ha/failover/resident.h"
 #include "core/ha/failover/view.h"
 
 #define FAILOVER_SHOWN_S 3600
@@ -123,6 +124,17 @@ static void check_namesakes(Problems *list, const HaView *v, int i)
                             v->store.policy.nodes[node]);
 }
 
+/* Only the owner knows this: a full cluster directory would not take its report either. */
+static void check_firmware(Problems *list, const char *id)
+{
+        const Resident *r = resident_find(list->core, id);
+        const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
+
+        if (r && r->is_owner && r->firmware_error)
+                problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
+                            r->firmware_error);
+}
+
 static void check_cluster(Problems *list, const HaView *v)
 {
         const Problem disarmed = { "HA_DISARMED", .object = "ha", .remedy = "run `ha-manager crm-command arm-ha`" };
@@ -139,6 +151,7 @@ static void check_cluster(Problems *list, const HaView *v)
         for (int i = 0; i < v->store.policy.n_resources; i++) {
                 check_resource(list, v, i, d.statuses[i]);
                 check_namesakes(list, v, i);
+                check_firmware(list, v->store.policy.resources[i].section->id);
         }
 }
 

@@ -15,6 +15,7 @@
 #include "base/timer.h"
 #include "core/guest/domain.h"
 #include "core/guest/portable.h"
+#include "core/guest/published-domain.h"
 #include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/disks.h"
@@ -77,6 +78,7 @@ void resident_free(HaAgent *a, Resident *r)
         free(r->error);
         free(r->logged);
         free(r->unfit);
+        free(r->firmware_error);
         strlist_deinit(&r->firmware);
         (void) sd_event_source_disable_unref(r->firmware_timer);
         free(r);
@@ -173,6 +175,8 @@ static int save_firmware(Job *j, Resident *r, struct storaged_error *err)
         if (n < 0 && n != -EAGAIN && !r->is_firmware_due)
                 log_warning("%s: can't copy its UEFI variables and TPM state to the cluster: %s", r->guest.id,
                             err->text);
+        if (n != -EAGAIN)
+                (void) str_set(&r->firmware_error, n < 0 ? err->text : NULL);
         r->is_firmware_due = n < 0;
         r->firmware_retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
         r->firmware_seen = seen;
@@ -342,6 +346,8 @@ static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_er
         r->answered = r->record.order;
         r->outcome = outcome;
         r->ran_usec = 0;
+        if (outcome == HA_OUTCOME_RUNNING && r->step == HA_STEP_REPORT && r->record.failed_moves > 0)
+                return 0; /* the status still needs the reason of that failure */
         free(r->error);
         r->error = why ? strdup(why->text) : NULL;
         if (why)
@@ -374,7 +380,7 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
         r->profiled = live;
         r->has_new_config = false;
         n = save_firmware(j, r, err);
-        return r->record.is_guarded ? job_check_stop(j, err) : n;
+        return r->record.is_guarded || n == -EFBIG || n == -ENOSPC ? job_check_stop(j, err) : n;
 }
 
 static int clean_up(Job *j, Resident *r, struct storaged_error *err)
@@ -441,7 +447,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         /* It starts without these, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
-        r->refusal = runner->activate(j, &r->guest, &active, why);
+        r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
                 return domain_may_start_later(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED
                                                                                   : HA_OUTCOME_FAILED;
@@ -529,6 +535,15 @@ static void on_taken(void *resident)
         duty_want(r->core, &ha_agent_duty, 0);
 }
 
+/* libvirt migrates no guest with snapshots. The next synchronization restores them, on whichever node has it then. */
+static int drop_snapshots(Job *j, const Resident *r, struct storaged_error *err)
+{
+        if (ha_has_older_node(r->core) || !job_domain_has_published_snapshots(j, r->uuid.text))
+                return 0;
+        definition_forget(r->core, r->guest.id);
+        return job_domain_call(j, "domain-drop-snapshots", r->guest.name, NULL, NULL, err);
+}
+
 static int migrate(Job *j, Resident *r, struct storaged_error *err)
 {
         const MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken,
@@ -538,7 +553,7 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
         int n = 0, result = synchronize(j, r, &why);
 
         if (result >= 0)
-                result = job_migrate_guest(j, &request, &outcome, &why);
+                result = drop_snapshots(j, r, &why) ?: job_migrate_guest(j, &request, &outcome, &why);
         job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
         while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);

@@ -35,6 +35,7 @@ typedef struct Resident {
         uint64_t firmware_seen;       /* their state, when they were last copied */
         uint64_t firmware_retry_usec; /* no copy begins before this */
         bool is_firmware_due;         /* the last one has failed */
+        char *firmware_error;         /* why, unless the guest was just writing */
         sd_event_source *firmware_timer;
 
         enum ha_reach reach;

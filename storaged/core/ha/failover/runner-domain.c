@@ -41,15 +41,11 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         return r;
 }
 
-static int check(const Core *c, const HaGuest *g, const Portable *p, struct storaged_error *err)
+static int check(Job *j, const HaGuest *g, const Portable *p, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(strlist_deinit) StrList shared = STRLIST_INIT;
 
-        for (size_t i = 0; i < c->config->n_storages; i++)
-                if (c->config->storages[i]->is_shared && strlist_adds(&shared, c->config->storages[i]->id) < 0)
-                        return error_oom(err);
-        if (portable_check(p, &shared, &why) < 0)
+        if (portable_check(p, &why) < 0 || job_domain_try_firmware(j, p->domain.xml, &why) < 0)
                 return error_set(err, -EINVAL, "%s can't fail over: %s", g->id, why.text);
         return 0;
 }
@@ -65,12 +61,13 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
                                  "node '%s' would start %s unasked: install storaged's hook as "
                                  "/etc/libvirt/hooks/qemu.d/storaged",
                                  c->node, g->id);
-        r = job_portable_read(j, g->name, &p, err);
-        if (r == -ESRCH || ((r == -ECONNREFUSED || r == -ENOPKG) && ha_domain_look(c, g->name).inode == 0))
+        if (ha_domain_look(c, g->name).inode == 0 && ha_domain_look_live(c, g->name).inode == 0)
                 return 0;
-        p.carries_firmware = !ha_has_older_node(c);
+        r = job_portable_read(j, g->name, &p, err);
+        if (r == -ESRCH)
+                return 0;
         if (r >= 0)
-                r = check(c, g, &p, err);
+                r = check(j, g, &p, err);
         if (r >= 0 && !is_dry_run && p.domain.has_autostart)
                 r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
         return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
@@ -85,8 +82,12 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         AUTO(freep) char *xml = NULL;
         int r;
 
-        if (job_ha_definition_read(j, id, &xml, err) < 0 || !xml)
+        if (job_ha_definition_read(j, id, &xml, err) < 0)
                 return -ENODATA;
+        if (!xml) { /* its adoption waits for as long as libvirtd counts as silent */
+                r = job_domain_call(j, "domain-get", name, NULL, NULL, err);
+                return r == -ESRCH ? 0 : r;
+        }
         r = json_add_string(args, "xml", xml);
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && storage_config_get(c->config->storages[i], "path"))
@@ -155,15 +156,6 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
                        ?: error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
 }
 
-/* The hook activates its volumes. */
-static int activate(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)
-{
-        const HaUuid uuid = ha_uuid_read_local(job_get_core(j), g->name);
-
-        (void) active;
-        return uuid.text[0] ? job_domain_check_firmware(j, uuid.text, err) : 0;
-}
-
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         return job_domain_do(j, g->name, DOMAIN_START, err);
@@ -182,7 +174,7 @@ static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
 
 static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        int r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+        int r = job_definition_set_aside(j, g->id, g->name, err) ?: job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
 
         if (r >= 0)
                 definition_forget(job_get_core(j), g->id);
@@ -196,7 +188,6 @@ const HaRunner ha_domain_runner = {
         .list_volumes = list_volumes,
         .sync = sync_definition,
         .check_recovery = check_recovery,
-        .activate = activate,
         .start = start,
         .shut_down = shut_down,
         .kill = destroy,

@@ -39,7 +39,7 @@ struct HaRunner {
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
         /* Before its volumes are taken from another node: fails if it would lose writes. May be NULL. */
         int (*check_recovery)(Job *j, const HaGuest *g, struct storaged_error *err);
-        /* The last step before the start. `active`: the volumes that a takeover has just activated. */
+        /* NULL if a hook does that. `active`: the volumes that a takeover has just activated. */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
         /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */

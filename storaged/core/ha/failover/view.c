@@ -162,6 +162,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                 f->unfit |= row && row->is_unfit ? ha_node_bit(node) : 0;
                 f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
         }
+        f->is_tied = profile->tie != NULL;
         f->memory = profile->memory;
         f->can_migrate = profile->can_migrate;
         f->start_order = position;
@@ -430,5 +431,7 @@ const char *ha_view_get_error(const HaView *v, int resource, HaStatus status)
         const char *id = v->store.policy.resources[resource].section->id;
         const HaReportRow *row = node == HA_NONE ? NULL : ha_node_report_find(&v->reports[node], id);
 
+        if (node != v->store.records[resource].owner && v->profiles[resource].tie)
+                return v->profiles[resource].tie;
         return !row ? NULL : status.reason == HA_REASON_UNFIT ? row->why_unfit : row->error;
 }

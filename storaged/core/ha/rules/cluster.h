@@ -170,6 +170,7 @@ typedef struct HaFacts {
         size_t n_storages;
         uint64_t memory; /* bytes */
         bool can_migrate;
+        bool is_tied;         /* some of its data are only on its owner */
         uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */
         HaNodeSet namesakes;  /* where another domain has its name, so that libvirt would refuse it */
         HaNodeSet

@@ -17,7 +17,7 @@ typedef struct Survey {
         const HaBundle *bundle;
 
         /* of its bundle */
-        HaNodeSet held, tried, homes, namesakes;
+        HaNodeSet held, tried, homes, namesakes, without_data;
         HaNodeSet unfit;          /* apart from where each is, unless it has failed there */
         HaNodeSet heading, stuck; /* where others are going; where those are that can't be moved */
         bool has_failback;
@@ -102,6 +102,7 @@ static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
 
         s->held |= held;
         s->tried |= r->tried;
+        s->without_data |= p->cluster->facts[i].is_tied ? ~ha_node_bit(r->owner) : 0;
         s->namesakes |= p->cluster->facts[i].namesakes;
         s->unfit |= p->cluster->facts[i].unfit &
                     (r->state == HA_STATE_RECOVERY ? UINT64_MAX : r->tried | ~ha_node_bit(r->owner));
@@ -204,7 +205,7 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         if (!*set)
                 return status;
         before = *set;
-        *set &= ~(s->unfit & s->tried);
+        *set &= ~(s->unfit & s->tried) & ~s->without_data;
         if (!*set)
                 return (HaStatus) { HA_REASON_UNFIT, ha_first_node(before & ha_node_bit(s->record->owner) ?: before) };
         before = *set;

@@ -7,6 +7,9 @@
 /* For DUTY_FILES(). */
 #define HA_REPORT_FILES "priv/storaged/ha/reports*", "priv/storaged/ha/profiles*"
 
+/* Nodes of 0.3.0 don't report this "storage", so no manager of any release gives them a guest whose profile has it. */
+#define HA_FIRMWARE_STORAGE "UEFI and TPM state"
+
 /* What a node has of a resource. */
 typedef struct HaReportRow {
         char *id;
@@ -44,6 +47,7 @@ typedef struct HaProfile {
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;
+        char *tie; /* why only its owner can run it; or NULL */
 } HaProfile;
 
 extern const char *const ha_outcome_names[HA_OUTCOME_MOVED + 1];

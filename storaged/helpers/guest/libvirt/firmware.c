@@ -4,6 +4,8 @@
 
 #include <errno.h>
 #include <libgen.h>
+#include <limits.h>
+#include <linux/gfs2_ondisk.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,6 +22,8 @@
 
 #define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
 #define TPM_DIRECTORY "/var/lib/libvirt/swtpm/"
+#define LUSTRE_MAGIC 0x0bd00bd0
+#define GPFS_MAGIC 0x47504653
 #define FILE_MAX (65u << 20) /* the flash of an ARM guest has 64 MiB, nearly all empty */
 
 enum kind { KIND_NVRAM, KIND_TPM, KIND_MAX };
@@ -36,14 +40,34 @@ static void files_deinit(Files *f)
                 free(f->paths[i]);
 }
 
-/* A site may share these directories among its nodes. Then a copy could only be older. */
-static bool is_shared(const char *root, const char *directory)
+static bool is_cluster_file_system(const struct statfs *st)
 {
-        AUTO(freep) char *path = NULL;
-        struct statfs st;
+        static const uint32_t types[] = { NFS_SUPER_MAGIC,   CEPH_SUPER_MAGIC, FUSE_SUPER_MAGIC,
+                                          OCFS2_SUPER_MAGIC, GFS2_MAGIC,       CIFS_SUPER_MAGIC,
+                                          SMB2_SUPER_MAGIC,  LUSTRE_MAGIC,     GPFS_MAGIC };
 
-        return str_printf(&path, "%s%s", root, directory) >= 0 && statfs(path, &st) == 0 &&
-               (st.f_type == NFS_SUPER_MAGIC || st.f_type == CEPH_SUPER_MAGIC || st.f_type == FUSE_SUPER_MAGIC);
+        for (size_t i = 0; i < ELEMENTSOF(types); i++)
+                if ((uint32_t) st->f_type == types[i])
+                        return true;
+        return false;
+}
+
+/* A site may share the file, or any directory above it, by a mount or a link. Then a copy could only be older. */
+static bool is_shared(const char *path)
+{
+        char above[PATH_MAX];
+        struct statfs fs;
+        struct stat st;
+
+        (void) snprintf(above, sizeof(above), "%s", path);
+        while (statfs(above, &fs) < 0) {
+                if (lstat(above, &st) == 0) /* a link to what is not mounted yet */
+                        return true;
+                if (!strchr(above, '/'))
+                        return false;
+                *strrchr(above, '/') = '\0';
+        }
+        return is_cluster_file_system(&fs);
 }
 
 /* With firmware='efi', libvirt may name the file only while the guest runs. */
@@ -55,7 +79,7 @@ static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
         char *name = (char *) xmlNodeGetContent(xml_child(domain, "name")), *text = (char *) xmlNodeGetContent(nvram);
         const char *path = (source ? xml_get(source, "file") : text) ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
 
-        if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name || is_shared(root, NVRAM_DIRECTORY))
+        if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name)
                 return 0;
         if (!source && !*path)
                 return str_printf(ret, "%s" NVRAM_DIRECTORY "%s_VARS.fd", root, name);
@@ -67,8 +91,7 @@ static int locate_tpm(const char *root, const xmlNode *domain, char **ret)
         const xmlNode *backend = xml_child(xml_child(xml_child(domain, "devices"), "tpm"), "backend");
         AUTO(freep) char *uuid = (char *) xmlNodeGetContent(xml_child(domain, "uuid"));
 
-        if (!str_eq(xml_get(backend, "type"), "emulator") || xml_child(backend, "source") || !uuid ||
-            is_shared(root, TPM_DIRECTORY))
+        if (!str_eq(xml_get(backend, "type"), "emulator") || xml_child(backend, "source") || !uuid)
                 return 0;
         return str_printf(ret, "%s" TPM_DIRECTORY "%s/%s-00.permall", root, uuid,
                           str_eq(xml_get(backend, "version"), "1.2") ? "tpm1.2/tpm" : "tpm2/tpm2");
@@ -79,7 +102,17 @@ static int locate(const char *root, json_object *args, Files *ret, struct storag
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
 
-        return r ?: locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]) ?: locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]);
+        if (r >= 0)
+                r = locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]);
+        if (r >= 0)
+                r = locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]);
+        for (size_t i = 0; i < KIND_MAX; i++) {
+                AUTO(freep) char *path = TAKE(ret->paths[i]);
+
+                if (path && !is_shared(path)) /* a new file must not take the place of a link */
+                        ret->paths[i] = realpath(path, NULL) ?: TAKE(path);
+        }
+        return r;
 }
 
 /* QEMU writes in place, so only two equal readings are of one moment. */
@@ -107,6 +140,7 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
         int r = locate(root, args, &files, err);
 
         for (size_t i = 0; r >= 0 && i < KIND_MAX; i++) {
+                const char *before = json_get_string(json_get(args, "firmware"), kinds[i]);
                 AUTO(freep) char *text = NULL;
 
                 if (!files.paths[i])
@@ -114,8 +148,9 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
                 r = pack(files.paths[i], &text);
                 if (r < 0 && r != -ENOENT)
                         return error_set(err, r, "can't read %s: %s", files.paths[i], strerror(-r));
-                r = json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i],
-                                    text ?: json_get_string(json_get(args, "firmware"), kinds[i]))
+                if (before && json_get_bool(args, "may-reset", false))
+                        before = "";
+                r = json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i], text ?: before)
                             ?: json_push_unique(json_ensure(answer, "paths", json_object_new_array), files.paths[i]);
         }
         *ret = TAKE(answer);
@@ -147,6 +182,10 @@ static int unpack(const char *path, const char *text, bool replaces)
 
         if (r < 0 ? r != -ENOENT : !replaces)
                 return r;
+        if (str_printf(&aside, "%s.replaced", path) < 0)
+                return -ENOMEM;
+        if (!*text)
+                return old && rename(path, aside) < 0 ? -errno : 0;
         if (join_decode_base64(text, &packed) < 0 ||
             uncompress((Bytef *) data, &len, (const Bytef *) packed.data, packed.len) != Z_OK)
                 return -EBADMSG;
@@ -154,7 +193,7 @@ static int unpack(const char *path, const char *text, bool replaces)
                 return store(path, data, len);
         if (old_len == len && memcmp(old, data, len) == 0)
                 return 0;
-        return str_printf(&aside, "%s.replaced", path) ?: store(aside, old, old_len) ?: store(path, data, len);
+        return store(aside, old, old_len) ?: store(path, data, len);
 }
 
 int firmware_write(const char *root, json_object *args, struct storaged_error *err)

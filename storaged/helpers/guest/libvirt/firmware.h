@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The UEFI variables and the TPM state that libvirt keeps on a guest's node. Both calls take args["xml"], and work
- * without libvirtd. args["firmware"] is {KIND: a file, compressed and in Base64}.
+ * without libvirtd. args["firmware"] is {KIND: a file, compressed and in Base64, or "" if it was deleted}.
  */
 #pragma once
 
@@ -9,7 +9,8 @@
 
 #include "wire/json.h"
 
-/* Answers {"firmware": that of `args`, updated from the files that exist; "paths": where they would be}. */
+/* Answers {"firmware": that of `args`, updated from the files that exist; "paths": where they would be}. With
+ * args["may-reset"], a missing file counts as deleted. */
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
 /* Creates the missing files. With args["replace"] it also replaces those that differ, and keeps them as *.replaced. */
 int firmware_write(const char *root, json_object *args, struct storaged_error *err);

@@ -133,6 +133,25 @@ static int set_overlays(virDomain *domain, json_object *tops, struct storaged_er
         return r < 0 ? r : domain_store(virDomainGetConnect(domain), doc, err);
 }
 
+/* A policy that the administrator has set stays. */
+static int make_optional(virDomain *domain, json_object *slots, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
+        bool has_changed = false;
+
+        if (r < 0)
+                return r;
+        DISK_EACH (disk, doc) {
+                xmlNode *source = xml_child(disk, "source");
+
+                if (source && json_get(slots, xml_get(xml_child(disk, "target"), "dev") ?: "") &&
+                    !xml_get(source, "startupPolicy"))
+                        has_changed |= xml_set(source, "startupPolicy", "optional");
+        }
+        return has_changed ? domain_store(virDomainGetConnect(domain), doc, err) : 0;
+}
+
 static const struct {
         const char *name;
         int (*run)(virDomain *domain, struct storaged_error *err);
@@ -164,6 +183,12 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                 return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
         if (str_eq(op, "set-overlays"))
                 return r < 0 ? r : set_overlays(domain, json_get(args, "tops"), err);
+        if (str_eq(op, "make-optional"))
+                return r < 0 ? r : make_optional(domain, json_get(args, "slots"), err);
+        if (str_eq(op, "drop-snapshots"))
+                return r < 0 ? r : snapshots_replace(domain, NULL, err);
+        if (str_eq(op, "add-snapshots"))
+                return r < 0 || virDomainSnapshotNum(domain, 0) != 0 ? r : snapshots_replace(domain, args, err);
         if (str_eq(op, "get-checkpoints"))
                 return r < 0 ? r : checkpoints_read(domain, *ret = json_object_new_object(), err);
         if (str_eq(op, "prune-checkpoints"))
