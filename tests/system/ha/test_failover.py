@@ -202,8 +202,8 @@ class Faults(Case):
         self.assertEqual(self.resets, [])
 
     def test_a_node_that_fails_three_times_in_an_hour_stays_in_maintenance(self):
-        self.add_guests(web=self.n1)
-        self.n3.d.pvesm("activate", self.n3.d.alloc("shared", 200, size="1M"))  # or nobody would wait for it
+        self.add_guests(web=self.n3)
+        self.write_ha("groups.cfg", "group: on-n3\n\tnodes n3\n\trestricted 1\n")  # or nobody would wait for it
         for fences in (1, 2, 3):
             self.assertFalse(self.node_record(self.n3).get("maintenance"))
             self.n3.lose_power()
@@ -402,11 +402,14 @@ class Outages(Case):
                                                    env=dict(os.environ, STORAGED_ROOT=self.n1.root)))
         self.addCleanup(other.kill)
         self.wait(Path(self.n1.root, "other.pid").exists, "a guest outside HA runs")
-        for n in self.nodes:
+        for n in (self.n1, self.n2):
             n.d.pvesm("ha-shutdown", "reboot")
         task = "/nodes/n1/tasks/" + self.n1.d.post("/nodes/n1/ha-shutdown", phase="leave") + "/status"
         self.n2.d.post("/nodes/n2/ha-shutdown", phase="leave")
-        self.wait(lambda: all(n.watchdog.read_bytes().endswith(b"V") for n in (self.n1, self.n2)), "both are disarmed")
+        self.wait(lambda: all(self.node_record(n)["state"] == "left" and n.watchdog.read_bytes().endswith(b"V") for n in (self.n1, self.n2)),
+                  "both are disarmed")
+        counts(self.guests["web"])
+        self.n3.d.pvesm("ha-shutdown", "reboot")
         self.assertEqual(self.n1.d.get(task)["status"], "running", "n3 needs its vote")
         self.n3.d.pvesm("ha-shutdown", "leave")
         self.wait(lambda: self.n1.d.get(task).get("exitstatus") == "OK", "n1 goes on")
@@ -562,12 +565,17 @@ class LostStorage(Case):
             unit.write_text(unit.read_text().rstrip() + f" 9<> {self.fs.path}/disk\n")
         return volume
 
+    def wait_restarted(self):
+        self.wait(lambda: self.record("web").get("owner") in ("n1", "n2"), "it is given up", 2 * PATIENCE)
+        with open(self.guests["web"], "r+b") as f:  # the new copy counts from 0
+            f.write(bytes(1 << 20))
+        self.wait_runs("web", self.n1, self.n2)
+
     def test_only_the_guest_whose_disk_fails_is_restarted(self):
         pid = self.n3.pid_of("db")
         self.fs.error = errno.EIO
         self.wait(lambda: "has lost its disks on node 'n3'" in self.ha("status"), "it is noticed")
-        self.wait(lambda: self.record("web").get("owner") != "n3", "it is given up", 2 * PATIENCE)
-        self.wait_runs("web", self.n1, self.n2)
+        self.wait_restarted()
         self.assertEqual((self.n3.pid_of("db"), self.resets), (pid, []))
 
     def test_a_node_on_which_a_disk_hangs_reboots_when_no_other_guest_needs_it(self):
@@ -577,7 +585,7 @@ class LostStorage(Case):
         counts(self.guests["db"])
         self.assertEqual(self.node_record(self.n3)["state"], "up")
         os.kill(self.n3.pid_of("db"), signal.SIGKILL)
-        self.wait_runs("web", self.n1, self.n2)
+        self.wait_restarted()
         self.assertEqual(self.resets, ["n3"])
 
 

@@ -453,14 +453,15 @@ static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
         return write_if_raised(j, &s, &n, err);
 }
 
-/* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. */
+/* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. It may
+ * not even have begun yet, because each node polls the UPS by itself. */
 static bool is_vote_needed(Job *j)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         const Membership *members = job_get_core(j)->members;
         uint64_t staying = membership_get_device_votes(members);
-        bool is_any_stopping = false;
+        bool is_any_at_risk = false;
         int none;
 
         if (!membership_is_majority(members) || job_ha_store_load_one(j, "", &s, &none, &ignored) < 0)
@@ -471,9 +472,9 @@ static bool is_vote_needed(Job *j)
                 if (!m || !m->is_online || m->is_local || s.nodes[i].state == HA_NODE_LEFT)
                         continue;
                 staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
-                is_any_stopping |= s.nodes[i].shutdown != HA_SHUTDOWN_NONE;
+                is_any_at_risk |= s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0;
         }
-        return is_any_stopping && staying < membership_get_majority(members);
+        return is_any_at_risk && staying < membership_get_majority(members);
 }
 
 static int leave(Job *j, HaAgent *a, struct storaged_error *err)
