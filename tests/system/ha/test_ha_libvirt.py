@@ -82,6 +82,9 @@ class Libvirt(LibvirtCase):
         run("ip", "-n", "n1", "link", "add", "vlan20", "up", "type", "bridge")
         self.add()
         self.ha("set", "vm:web", "--max_restart", "0", "--max_relocate", "0")
+        self.edit(self.n1, "</devices>", "<interface type='user'><filterref filter='strict'/></interface></devices>")
+        self.wait(lambda: "no network filter 'strict'" in self.ha("plan").out, "the plan names the filter")
+        self.edit(self.n1, "<interface .*</interface>", "")
         self.edit(self.n1, "</os>", "<kernel>/boot/only-here</kernel></os>")
         self.wait(lambda: "there is no file '/boot/only-here'" in self.ha("plan").out, "the plan names the file")
         self.edit(self.n1, "<kernel>.*</kernel>(.*)</devices>",

@@ -469,6 +469,10 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
                 return answer(r, HA_OUTCOME_RUNNING, NULL);
         if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
                 job_ha_fitness_check(j, r);
+        /* Another node has accepted this definition, so the fault is this node's, although the check does not see it.
+         */
+        if (failure == HA_OUTCOME_FAILED && !r->is_defined && !ha_fitness_get_obstacle(r))
+                (void) str_set(&r->unfit, why.text);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
                 why.text);
         return answer(r, failure, &why);

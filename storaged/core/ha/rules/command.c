@@ -40,14 +40,19 @@ static int check_movable(const HaPlacer *p, int i, struct storaged_error *err)
         return 0;
 }
 
-static int check_target(const HaPlacer *p, int i, int node, struct storaged_error *err)
+static int check_target(const HaPlacer *p, int i, int node, bool is_live, struct storaged_error *err)
 {
         const char *id = p->cluster->policy->resources[i].section->id, *name = p->cluster->policy->nodes[node];
         HaStatus status = ha_place_check_command(p, i, node);
+        const HaFacts *f = &p->cluster->facts[i];
         char why[256];
 
         if (node == p->records[i].owner)
                 return error_set_param(err, -EALREADY, "node", "%s is already on node '%s'", id, name);
+        /* The check may be wrong, but a guest is not stopped to find that out. */
+        if (status.reason == HA_REASON_NONE && f->unfit & ha_node_bit(node) && !(is_live && f->can_migrate) &&
+            ha_get_outcome(&p->records[i], f) == HA_OUTCOME_RUNNING)
+                status = (HaStatus) { HA_REASON_UNFIT, node };
         if (status.reason == HA_REASON_NONE)
                 return 0;
         if (status.reason != HA_REASON_NO_NODE)
@@ -76,7 +81,7 @@ int ha_command_move(const HaCluster *c, int resource, int node, bool is_live, Ha
 
         ha_placer_init(&placer, c, c->nodes, c->records);
         r = check_managed(c, resource, "move", err) ?: check_movable(&placer, resource, err)
-                ?: check_target(&placer, resource, node, err);
+                ?: check_target(&placer, resource, node, is_live, err);
         VEC_EACH (i, &bundle->members)
                 if (r >= 0 && goes_along(&placer, *i))
                         r = check_movable(&placer, *i, err);

@@ -168,7 +168,10 @@ static void keep_running(HaRound *round, int i)
         if (r->home == r->owner && !(round->placer.draining & ha_node_bit(r->owner)))
                 r->home = HA_NONE;
         choice = ha_place(&round->placer, i);
-        if (choice.node != HA_NONE && choice.node != r->owner)
+        if (choice.node != r->owner && !round->c->facts[i].can_migrate &&
+            round->c->facts[i].unfit & ha_node_bit(choice.node))
+                round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node }; /* a try would stop it */
+        else if (choice.node != HA_NONE && choice.node != r->owner)
                 (void) try_move(round, i, choice.node);
         else if (choice.status.reason != HA_REASON_NONE)
                 round->d->statuses[i] = choice.status;

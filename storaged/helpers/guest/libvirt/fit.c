@@ -12,6 +12,8 @@
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virNetwork *, virNetworkFree)
+DEFINE_CLEANUP(virNWFilter *, virNWFilterFree)
+DEFINE_CLEANUP(virStoragePool *, virStoragePoolFree)
 DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
 
 static char *get_text(const xmlNode *parent, const char *name)
@@ -113,6 +115,19 @@ static int check_names(virConnect *connection, const xmlNode *root, struct stora
         return 0;
 }
 
+/* What the guest needs of OVMF and swtpm, and the capabilities in `offer` lack; or NULL. */
+static const char *find_missing_package(const xmlNode *root, const char *offer)
+{
+        const xmlNode *backend = xml_child(xml_child(xml_child(root, "devices"), "tpm"), "backend");
+
+        if (str_eq(xml_get(xml_child(root, "os"), "firmware"), "efi") && !strstr(offer, "<value>efi</value>"))
+                return "OVMF";
+        if (str_eq(xml_get(backend, "type"), "emulator") && strstr(offer, "<tpm ") &&
+            !strstr(offer, "<value>emulator</value>"))
+                return "swtpm";
+        return NULL;
+}
+
 static int check_cpu(virConnect *connection, const xmlNode *root, json_object *needs, struct storaged_error *err)
 {
         AUTO(machine_deinit) Machine m = machine_of(root);
@@ -121,6 +136,9 @@ static int check_cpu(virConnect *connection, const xmlNode *root, json_object *n
 
         if (!offer)
                 return error_set(err, -ENOEXEC, "its hypervisor can't run it: %s", virGetLastErrorMessage());
+        if (!xml_get(root, "id") && find_missing_package(root, offer))
+                return error_set(err, -ENOEXEC, "libvirt does not find %s: install it",
+                                 find_missing_package(root, offer));
         if (cpu &&
             virConnectCompareHypervisorCPU(connection, m.emulator, m.arch, m.machine, m.type, cpu,
                                            VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE) < 0 &&
@@ -137,11 +155,35 @@ static int check_networks(virConnect *connection, const xmlNode *root, struct st
                 const char *name = xml_get(source, "network");
                 const char *device = xml_get(source, str_eq(xml_get(i, "type"), "direct") ? "dev" : "bridge");
                 AUTO(virNetworkFreep) virNetwork *network = name ? virNetworkLookupByName(connection, name) : NULL;
+                const char *rules = xml_get(xml_child(i, "filterref"), "filter");
+                AUTO(virNWFilterFreep) virNWFilter *filter = rules ? virNWFilterLookupByName(connection, rules) : NULL;
 
                 if (name && (!network || virNetworkIsActive(network) != 1))
                         return error_set(err, -ENODEV, "libvirt has no active network '%s': create or start it", name);
+                if (rules && !filter)
+                        return error_set(err, -ENODEV, "libvirt has no network filter '%s': define it", rules);
                 if (!name && device && if_nametoindex(device) == 0)
                         return error_set(err, -ENODEV, "there is no bridge or interface '%s': create it", device);
+        }
+        return 0;
+}
+
+/* A pool lists a volume that another node has made only after a refresh, and libvirt starts no guest without that. */
+static int check_pools(virConnect *connection, xmlDoc *doc, struct storaged_error *err)
+{
+        DISK_EACH (disk, doc) {
+                const xmlNode *source = xml_child(disk, "source");
+                const char *name = xml_get(source, "pool");
+                AUTO(virStoragePoolFreep)
+                virStoragePool *pool = name ? virStoragePoolLookupByName(connection, name) : NULL;
+                virStorageVol *volume;
+
+                if (!name || str_eq(xml_get(source, "startupPolicy"), "optional"))
+                        continue;
+                if (!pool || virStoragePoolIsActive(pool) != 1)
+                        return error_set(err, -ENODEV, "libvirt has no active pool '%s': create or start it", name);
+                volume = virStorageVolLookupByName(pool, xml_get(source, "volume") ?: "");
+                (void) (volume ? virStorageVolFree(volume) : virStoragePoolRefresh(pool, 0));
         }
         return 0;
 }
@@ -182,7 +224,7 @@ static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, c
         const xmlNode *root = xmlDocGetRootElement(doc);
         int r = check_cpu(connection, root, needs, err) ?: check_networks(connection, root, err) ?: check_memory(root, needs, err);
 
-        return r ?: secrets_store_ours(connection, doc, keyrings, err) ?: secrets_check(connection, doc, err);
+        return r ?: check_pools(connection, doc, err) ?: secrets_store_ours(connection, doc, keyrings, err) ?: secrets_check(connection, doc, err);
 }
 
 int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
@@ -244,11 +286,14 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
         xmlNode *domain = r < 0 ? NULL : xmlDocGetRootElement(doc), *cpu = xml_child(domain, "cpu");
+        AUTO(freep) char *kib = get_text(domain, "memory");
 
         /* The other modes adapt to the host at a boot. */
         if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
             !str_eq(xml_get(cpu, "check"), "none"))
                 r = add_element(args, "cpu", cpu);
+        if (r >= 0 && xml_child(xml_child(domain, "memoryBacking"), "hugepages"))
+                r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
         if (r >= 0)
                 r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
         return r < 0 ? r : check_files(root, doc, json_get(args, "shared"), err);
