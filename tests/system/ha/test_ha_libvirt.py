@@ -90,6 +90,10 @@ class Libvirt(LibvirtCase):
         self.edit(self.n1, "<kernel>.*</kernel>(.*)</devices>",
                   r"\1<interface type='bridge'><source bridge='vlan20'/><model type='virtio'/><rom enabled='no'/></interface></devices>")
         self.wait(lambda: "no bridge or interface 'vlan20'" in self.ha("plan").out, "the plan names the bridge")
+        run("ip", "-n", "n2", "link", "add", "vlan20", "up", "type", "bridge")
+        self.wait(lambda: "vlan20" not in self.ha("plan").out, "n2 could run it")
+        run("ip", "-n", "n2", "link", "delete", "vlan20")
+        self.wait(lambda: "vlan20" in self.ha("plan").out, "n2's change is noticed")
         self.n1.wait_unlocked()
         self.n1.lose_power()
         self.wait(lambda: re.search("can't run it.*vlan20", self.ha("status").out, re.S), "both have tried")

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A new definition, a failed start and a failover each cause a check. Nothing announces a change of the node itself. */
+/* A new definition, a failed start, a failover and a change of the node each cause a check. */
 #include "core/ha/failover/fitness.h"
 
 #include <errno.h>
+#include <net/if.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/fs.h"
 #include "core/ha/failover/agent.h"
 #include "core/job/record.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)
+#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* nothing announces that libvirtd hangs, or that a file is gone */
 #define UNFIT_USEC (10 * USEC_PER_SEC)
 
 const char *ha_fitness_get_obstacle(const Resident *r)
@@ -25,6 +28,41 @@ void ha_fitness_doubt(Resident *r)
 {
         r->fit_due_usec = 0;
         duty_want(r->core, &ha_fitness_duty, 0);
+}
+
+/* Those of guests and containers come and go. */
+static uint64_t look_at_interfaces(void)
+{
+        struct if_nameindex *all = if_nameindex();
+        uint64_t sum = 0;
+
+        for (const struct if_nameindex *i = all; i && i->if_name; i++)
+                if (!str_skip(i->if_name, "vnet") && !strstr(i->if_name, "tap") && !str_skip(i->if_name, "veth"))
+                        sum = sum * 31 + i->if_index;
+        if (all)
+                if_freenameindex(all);
+        return sum;
+}
+
+/* Doubts all answers if the node has changed. */
+static void follow_node(Core *c)
+{
+        static const char *const places[] = { "/run/libvirt/storage", "/etc/libvirt/secrets", "/etc/libvirt/nwfilter",
+                                              "/etc/libvirt/qemu/networks", "/var/lib/dpkg/status" };
+        uint64_t sum = look_at_interfaces();
+        Resident *r;
+
+        for (size_t i = 0; i < ELEMENTSOF(places); i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen;
+
+                if (str_printf(&path, "%s%s", c->paths.root, places[i]) >= 0 && fs_look(path, &seen) >= 0)
+                        sum += seen.mtime_ns;
+        }
+        if (sum != c->ha_agent->node_seen)
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        ha_fitness_doubt(r);
+        c->ha_agent->node_seen = sum;
 }
 
 static void take_answer(Resident *r, int code, const struct storaged_error *why)
@@ -67,12 +105,14 @@ static int run(Job *j, void *data, struct storaged_error *err)
         uint64_t now = now_usec();
 
         (void) data, (void) err;
+        follow_node(c);
         LIST_FOREACH (r, &c->ha_agent->residents, entry)
                 if (!next || r->fit_due_usec < next->fit_due_usec)
                         next = r;
-        if (next && next->fit_due_usec > now) {
-                duty_want(c, &ha_fitness_duty, next->fit_due_usec - now);
+        if (next && MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) > now) {
+                duty_want(c, &ha_fitness_duty, MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) - now);
         } else if (next) {
+                c->ha_agent->spot_check_usec = now + SPOT_CHECK_USEC;
                 job_ha_fitness_check(j, next);
                 duty_want(c, &ha_fitness_duty, c->ha_agent->libvirt.code < 0 ? UNFIT_USEC : 0);
         }

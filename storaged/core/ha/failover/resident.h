@@ -78,6 +78,7 @@ typedef struct HaAgent {
         uint64_t ask_storages_usec; /* when to ask again which of them can fence */
         sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
+        uint64_t node_seen, spot_check_usec; /* of fitness.c */
 } HaAgent;
 
 /* Creates it if need be; NULL: out of memory. */
