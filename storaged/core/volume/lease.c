@@ -113,6 +113,15 @@ const char *lease_get_client(const Lease *l, const char *node)
         return strcmp(l->node, node) == 0 ? l->client : l->partner_client;
 }
 
+bool lease_has_one_address(const Lease *l)
+{
+        AUTO_JSON *holder = json_tokener_parse(lease_get_client(l, l->node)),
+                  *partner = json_tokener_parse(lease_get_client(l, l->partner));
+
+        return lease_is_shared(l) && json_get_string(holder, "address") &&
+               str_eq(json_get_string(holder, "address"), json_get_string(partner, "address"));
+}
+
 bool lease_set_client(Lease *l, const char *node, const char *client)
 {
         char *mine = strcmp(l->node, node) == 0 ? l->client : l->partner_client;

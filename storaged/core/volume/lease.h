@@ -68,6 +68,8 @@ int lease_check_dead(const Lease *l, const char *node, const StrList *dead, stru
 int lease_merge(Lease *l, const Lease *other, uint64_t generation);
 /* What the node is to the storage; "": not known, or it is not a holder. */
 const char *lease_get_client(const Lease *l, const char *node);
+/* Whether the storage sees both holders at one address, so that each may have recorded the other's clients. */
+bool lease_has_one_address(const Lease *l);
 /* True: it changed. */
 bool lease_set_client(Lease *l, const char *node, const char *client);
 /* True: it changed. Only for the holder, not for the target of a migration, whose ticket protects it. */

@@ -210,6 +210,10 @@ int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
                 const char *node = t.holders[i].node;
                 json_object *params = find_fence(&t, node);
 
+                /* A node that is off needs no fence, and this one could hit the guest that runs here. */
+                if (!params && was_reset(&t, node) && lease_holds(&v->records->lease, v->core->node) &&
+                    lease_has_one_address(&v->records->lease))
+                        continue;
                 r = params ? confirm_fence(j, v, node, params, err) : fence(j, v, node, err);
         }
         if (r >= 0)

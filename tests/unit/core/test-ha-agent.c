@@ -9,6 +9,7 @@
 #include "core/guest/portable.h"
 #include "core/ha/failover/disks.h"
 #include "core/ha/store/identity.h"
+#include "core/volume/lease.h"
 
 #define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
 #define XML(source, more) "<disk device='disk'><source " source "/>" more "</disk>"
@@ -118,6 +119,21 @@ static void a_lease_is_taken_only_with_a_proof(void **state)
                 HA_HOLDER_FENCED);
 }
 
+static void the_clients_of_a_target_behind_the_same_address_are_ambiguous(void **state)
+{
+        Lease l = LEASE_INIT;
+
+        (void) state;
+        lease_take(&l, "pool:vm-1-disk-0", "n1", 1);
+        assert_true(lease_set_client(&l, "n1", "{\"address\":\"10.0.0.1\"}"));
+        assert_false(lease_has_one_address(&l));
+        (void) lease_join(&l, "n2");
+        assert_true(lease_set_client(&l, "n2", "{\"address\":\"10.0.0.2\"}"));
+        assert_false(lease_has_one_address(&l));
+        assert_true(lease_set_client(&l, "n2", "{\"address\":\"10.0.0.1\",\"clients\":[\"10.0.0.1:0/7\"]}"));
+        assert_true(lease_has_one_address(&l));
+}
+
 static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
 {
         HaRecord r = HA_RECORD_INIT;
@@ -183,6 +199,7 @@ int main(void)
                 cmocka_unit_test(a_profile_names_each_storage_once),
                 cmocka_unit_test(a_profile_shows_what_was_added_after_the_check),
                 cmocka_unit_test(a_lease_is_taken_only_with_a_proof),
+                cmocka_unit_test(the_clients_of_a_target_behind_the_same_address_are_ambiguous),
                 cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
                 cmocka_unit_test(a_copy_writes_to_a_shared_volume_of_the_guest),
                 cmocka_unit_test(a_namesake_replaces_only_a_guest_that_is_known_to_be_gone),
