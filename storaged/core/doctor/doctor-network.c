@@ -6,7 +6,9 @@
 #include "core/config/config.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
+#include "core/fencing/follow-up.h"
 #include "core/guest/domain.h"
+#include "core/ha/store/store.h"
 #include "core/job/thread.h"
 #include "core/members/files.h"
 #include "core/members/runtime.h"
@@ -121,6 +123,9 @@ static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link
         static const char remedy[] = "add a second link with pvecm link add";
         const Config *config = d->core->config;
 
+        if (ha_is_used(d->core) && dlm_wait_is_possible(d->core))
+                doctor_row(d, "warning", "LINK_SHARED", "dlm", remedy,
+                           "DLM depends on Corosync's only link: if its switch reboots, so do the nodes");
         if (migrates_on_link)
                 doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
         for (size_t i = 0; i < config->n_storages; i++) {

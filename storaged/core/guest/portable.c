@@ -7,6 +7,7 @@
 
 #include <ctype.h>
 
+#include "base/macro.h"
 #include "core/config/config.h"
 #include "core/guest/places.h"
 #include "core/guest/published-domain.h"
@@ -14,6 +15,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
@@ -112,6 +114,12 @@ static int check_need(const Need *n, const StrList *shared, struct storaged_erro
         return 0;
 }
 
+static bool has_host_device(const char *xml)
+{
+        return strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
+               strstr(xml, "<backend type='passthrough'");
+}
+
 static bool has_local_nvram(const Portable *p)
 {
         const char *xml = p->domain.xml ?: "";
@@ -133,8 +141,7 @@ int portable_check(const Portable *p, struct storaged_error *err)
 
         if (!p->domain.is_persistent)
                 return error_set(err, -EINVAL, "it is transient: define it with virsh define");
-        if (strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
-            strstr(xml, "<backend type='passthrough'"))
+        if (has_host_device(xml))
                 return error_set(err, -EINVAL, "it uses a device of its host: detach that");
         if (has_local_nvram(p) && !(p->carries_firmware && has_default_nvram(xml)))
                 return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
@@ -151,34 +158,54 @@ static const char *find_local_data(const Portable *p)
 {
         GUEST_EACH_NEED (n, &p->guest)
                 if (need_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
-                    path_is_local(n->path) && !path_is_device(n->path))
+                    path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/"))
                         return n->path;
         if (has_local_nvram(p) && !has_default_nvram(p->domain.xml))
                 return "NVRAM";
         return has_local_tpm(p) && !has_default_tpm(p->domain.xml) ? "TPM" : NULL;
 }
 
-int portable_make_profile(const Portable *p, HaProfile *ret)
+/* A start does without it. */
+static bool is_optional(const Portable *p, const Need *n)
 {
-        const char *local = find_local_data(p);
-        int r = local ? str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local) : 0;
+        return n->is_drive && (!n->is_configured || n->is_optional || (is_dispensable(n) && !is_shared(n, &p->shared)));
+}
 
-        ret->is_known = ret->can_migrate = true;
-        ret->memory = p->domain.memory;
+static int add_storages(const Portable *p, bool of_optional, StrList *storages)
+{
         GUEST_EACH_NEED (n, &p->guest) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
+                if (n->volid && need_is_current(n) && is_optional(p, n) == of_optional &&
+                    volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage) &&
+                    strlist_adds(storages, storage) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int portable_make_profile(const Portable *p, HaProfile *ret)
+{
+        const char *local = find_local_data(p);
+        int r = add_storages(p, false, &ret->storages);
+        size_t n_required;
+
+        ret->is_known = ret->can_migrate = true;
+        ret->memory = p->domain.memory;
+        GUEST_EACH_NEED (n, &p->guest)
                 if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
                         r = strlist_adds(&ret->volumes, n->volid);
-                if (is_dispensable(n) && !is_shared(n, &p->shared))
-                        continue;
-                if (r >= 0 && n->volid && need_is_current(n) && volid_split(n->volid, storage, &volname, NULL) >= 0 &&
-                    !strlist_has(&ret->storages, storage))
-                        r = strlist_adds(&ret->storages, storage);
-        }
+        if (r >= 0 && local)
+                r = str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local);
+        else if (r >= 0 && has_host_device(p->domain.xml ?: ""))
+                r = str_set(&ret->tie, "it uses a device of its host: detach that");
         if (r >= 0 && !p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
                 r = strlist_adds(&ret->storages, HA_FIRMWARE_STORAGE);
+        n_required = ret->storages.n;
+        if (r >= 0)
+                r = add_storages(p, true, &ret->storages);
+        ret->n_optional = ret->storages.n - n_required;
         return r;
 }
 
@@ -195,12 +222,19 @@ int definition_set_aside(const Core *c, const char *id, const char *suffix, cons
 
 int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
-        AUTO(domain_deinit) Domain d = { 0 };
-        int r = domain_look(job_get_core(j), "etc", name).inode == 0 ? -ESRCH : job_domain_read(j, name, &d, err);
+        AUTO(strbuf_deinit) StrBuf snapshots = STRBUF_INIT;
+        AUTO_JSON *all = NULL;
+        const Core *c = job_get_core(j);
+        int r = domain_look(c, "etc", name).inode == 0 ? -ESRCH
+                                                       : job_domain_call(j, "domain-read-all", name, NULL, &all, err);
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        return definition_set_aside(job_get_core(j), id, d.uuid, d.xml, err);
+        JSON_EACH (xml, json_get(all, "snapshots"))
+                strbuf_adds(&snapshots, json_object_get_string(xml));
+        if (snapshots.len > 0) /* they may exceed a record, which must not keep a stale definition here */
+                (void) definition_set_aside(c, id, "snapshots", snapshots.data, NULL);
+        return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)

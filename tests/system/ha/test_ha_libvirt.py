@@ -82,9 +82,14 @@ class Libvirt(LibvirtCase):
         run("ip", "-n", "n1", "link", "add", "vlan20", "up", "type", "bridge")
         self.add()
         self.ha("set", "vm:web", "--max_restart", "0", "--max_relocate", "0")
-        self.edit(self.n1, "</devices>", "<interface type='user'><filterref filter='strict'/></interface></devices>")
-        self.wait(lambda: "no network filter 'strict'" in self.ha("plan").out, "the plan names the filter")
-        self.edit(self.n1, "<interface .*</interface>", "")
+        plain = self.n1.virsh("dumpxml", "--inactive", "web").out
+        for text, more in (("no network filter 'strict'", "<interface type='user'><filterref filter='strict'/></interface></devices>"),
+                           ("gone.iso", f"<disk device='cdrom'><source file='{self.images}/gone.iso'/><target dev='hdc'/></disk></devices>"),
+                           ("/srv/gone", "<filesystem><source dir='/srv/gone'/><target dir='x'/></filesystem></devices>"),
+                           ("no processor 1000", "</devices><cputune><vcpupin vcpu='0' cpuset='1000'/></cputune>")):
+            self.edit(self.n1, "^.+", plain.replace("</devices>", more))
+            self.wait(lambda text=text: text in self.ha("plan").out, "the plan says: " + text)
+        self.edit(self.n1, "^.+", plain)
         self.edit(self.n1, "</os>", "<kernel>/boot/only-here</kernel></os>")
         self.wait(lambda: "there is no file '/boot/only-here'" in self.ha("plan").out, "the plan names the file")
         self.edit(self.n1, "<kernel>.*</kernel>(.*)</devices>",
@@ -218,7 +223,7 @@ class Libvirt(LibvirtCase):
     def test_local_iso_images_and_a_hung_libvirtd_do_not_keep_a_guest_from_ha(self):
         images = [Path(self.tmp, "windows.iso"), Path(self.tmp, "own/template/iso/drivers.iso")]
         images[1].parent.mkdir(parents=True)
-        self.n1.d.post("/storage", type="dir", storage="own", path=os.path.join(self.tmp, "own"), content="iso")
+        self.n1.d.post("/storage", type="dir", storage="own", path=os.path.join(self.tmp, "own"), content="iso", nodes="n1")
         for image, slot in zip(images, ("hdc", "hdd")):
             image.write_bytes(bytes(1 << 20))
             self.n1.virsh("attach-disk", "web", str(image), slot, "--type", "cdrom", "--config")

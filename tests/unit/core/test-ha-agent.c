@@ -68,10 +68,12 @@ static void a_profile_names_each_storage_once(void **state)
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
 
         (void) state;
+        needs[2].is_configured = true;
         assert_int_equal(portable_make_profile(&(Portable) { { .memory = 5 }, { .needs = { needs, 4 } } }, &profile),
                          0);
         assert_int_equal(profile.storages.n, 2);
         assert_true(strlist_has(&profile.storages, "san") && strlist_has(&profile.storages, "filer"));
+        assert_true(profile.n_optional == 1 && str_eq(profile.storages.items[1], "san")); /* only hot-plugged */
         assert_int_equal(profile.memory, 5);
 }
 

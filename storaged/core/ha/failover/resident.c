@@ -125,7 +125,7 @@ bool resident_needs_sync(const Resident *r)
 
 static uint64_t look_at_firmware(const Resident *r)
 {
-        uint64_t sum = 0;
+        uint64_t sum = r->firmware.n; /* so that missing files differ from unknown ones */
 
         for (size_t i = 0; i < r->firmware.n; i++) {
                 FsSeen seen;

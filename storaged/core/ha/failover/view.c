@@ -163,6 +163,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
                 f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
         }
         f->is_tied = profile->tie != NULL;
+        f->n_optional = profile->n_optional;
         f->memory = profile->memory;
         f->can_migrate = profile->can_migrate;
         f->start_order = position;
@@ -252,7 +253,7 @@ static void observe_reach(Core *c, HaView *v, int i)
         f->reach = row ? row->reach : HA_REACH_OK;
         for (int node = 0; f->reach != HA_REACH_OK && node < v->store.policy.n_nodes; node++)
                 others |= node != owner && v->node_facts[node].is_answering ? ha_node_bit(node) : 0;
-        for (size_t k = 0; k < f->n_storages; k++)
+        for (size_t k = 0; k + f->n_optional < f->n_storages; k++)
                 others &= v->storages[f->storages[k]].active;
         /* Only the manager looks at each change, so another node may remember an earlier outage. */
         if (str_printf(&subject, "disks of %s", id) >= 0)

@@ -168,7 +168,8 @@ typedef struct HaFacts {
         int found_on;
         const int *storages;
         size_t n_storages;
-        uint64_t memory; /* bytes */
+        size_t n_optional; /* it starts without so many at their end */
+        uint64_t memory;   /* bytes */
         bool can_migrate;
         bool is_tied;         /* some of its data are only on its owner */
         uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */

@@ -161,7 +161,7 @@ static HaStatus require_storages(const HaPlacer *p, const Survey *s, HaNodeSet *
                 const HaRecord *r = &p->records[*i];
                 HaNodeSet own = r->state == HA_STATE_STARTED && !r->is_queued ? ha_node_bit(r->owner) : 0;
 
-                for (size_t k = 0; k < f->n_storages && (*i == s->resource || is_wanted(p, *i)); k++) {
+                for (size_t k = 0; k + f->n_optional < f->n_storages && (*i == s->resource || is_wanted(p, *i)); k++) {
                         HaNodeSet active = p->cluster->storages[f->storages[k]].active;
 
                         *set &= *i == s->resource && f->reach != HA_REACH_OK ? active & ~own : active | own;

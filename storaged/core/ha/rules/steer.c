@@ -201,7 +201,7 @@ static void rescue(HaRound *round, int i)
 
 static bool lacks_storage(const HaCluster *c, int i, int node)
 {
-        for (size_t k = 0; k < c->facts[i].n_storages; k++)
+        for (size_t k = 0; k + c->facts[i].n_optional < c->facts[i].n_storages; k++)
                 if (!(c->storages[c->facts[i].storages[k]].active & ha_node_bit(node)))
                         return true;
         return false;

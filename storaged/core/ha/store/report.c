@@ -41,6 +41,7 @@ static const JsonField profile_fields[] = {
         JSON_UINT(HaProfile, memory, "memory"),
         JSON_BOOL(HaProfile, can_migrate, "can-migrate"),
         JSON_STRING(HaProfile, tie, "tie"),
+        JSON_UINT(HaProfile, n_optional, "optional"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),
         { 0 },
 };

@@ -41,9 +41,10 @@ typedef struct HaNodeReport {
 /* What placement and the proofs know of a guest. Its owner writes this, and the definition, before it answers. */
 typedef struct HaProfile {
         bool is_known;
-        StrList storages; /* of all its disks */
-        StrList volumes;  /* of a domain; a unit has them in its section */
-        uint64_t memory;  /* bytes */
+        StrList storages;    /* of all its disks */
+        uint64_t n_optional; /* so many, at their end, count only for the proofs */
+        StrList volumes;     /* of a domain; a unit has them in its section */
+        uint64_t memory;     /* bytes */
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;

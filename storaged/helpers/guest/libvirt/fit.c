@@ -4,11 +4,13 @@
 
 #include <libvirt/virterror.h>
 #include <net/if.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/fs.h"
 #include "base/macro.h"
 #include "helpers/guest/libvirt/secret.h"
+#include "helpers/guest/lookup.h"
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virNetwork *, virNetworkFree)
@@ -262,9 +264,32 @@ static int check_file(const char *top, const char *path, json_object *shared, st
         return error_set(err, -ENOENT, "there is no file '%s': copy it there, or take it out of the guest", path);
 }
 
+/* People delete ISO images by hand. The lookup does not hang on a dead mount. */
+static bool is_lost_medium(const xmlNode *disk)
+{
+        const char *path = xml_get(xml_child(disk, "source"), "file");
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        return path && str_eq(xml_get(disk, "device"), "cdrom") && lookup_path(path, &found) == -ENOENT;
+}
+
+/* libvirt lists a set in ascending order, and any processor of it will do. */
+static int check_pins(const xmlNode *domain, struct storaged_error *err)
+{
+        const char *set = xml_get(xml_child(domain, "vcpu"), "cpuset");
+        long highest = strtol(set ?: "0", NULL, 10);
+
+        for (xmlNode *pin = xmlFirstElementChild(xml_child(domain, "cputune")); pin; pin = xmlNextElementSibling(pin))
+                highest = MAX(highest, strtol(xml_get(pin, "cpuset") ?: "0", NULL, 10));
+        if (highest >= sysconf(_SC_NPROCESSORS_CONF))
+                return error_set(err, -ENODEV, "there is no processor %ld: change the guest's pinning", highest);
+        return 0;
+}
+
 static int check_files(const char *top, xmlDoc *doc, json_object *shared, struct storaged_error *err)
 {
         static const char *const names[] = { "loader", "kernel", "initrd", "dtb" };
+        const xmlNode *devices = xml_child(xmlDocGetRootElement(doc), "devices");
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
@@ -275,9 +300,12 @@ static int check_files(const char *top, xmlDoc *doc, json_object *shared, struct
         DISK_EACH (disk, doc) {
                 const xmlNode *source = xml_child(disk, "source");
 
-                if (r >= 0 && !str_eq(xml_get(source, "startupPolicy"), "optional"))
-                        r = check_file(top, xml_get(source, "file"), shared, err);
+                if (r < 0 || str_eq(xml_get(source, "startupPolicy"), "optional"))
+                        continue;
+                r = check_file(top, xml_get(source, "file"), is_lost_medium(disk) ? NULL : shared, err);
         }
+        for (xmlNode *f = xml_child(devices, "filesystem"); r >= 0 && f; f = xml_next(f->next, "filesystem"))
+                r = check_file(top, xml_get(xml_child(f, "source"), "dir"), shared, err);
         return r;
 }
 
@@ -296,5 +324,5 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
                 r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
         if (r >= 0)
                 r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
-        return r < 0 ? r : check_files(root, doc, json_get(args, "shared"), err);
+        return r < 0 ? r : check_pins(domain, err) ?: check_files(root, doc, json_get(args, "shared"), err);
 }
