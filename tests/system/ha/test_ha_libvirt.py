@@ -83,7 +83,7 @@ class Libvirt(LibvirtCase):
         self.add()
         self.ha("set", "vm:web", "--max_restart", "0", "--max_relocate", "0")
         plain = self.n1.virsh("dumpxml", "--inactive", "web").out
-        for text, more in (("no network filter 'strict'", "<interface type='user'><filterref filter='strict'/></interface></devices>"),
+        for text, more in (("no network filter 'strict'", "<interface type='ethernet'><filterref filter='strict'/></interface></devices>"),
                            ("gone.iso", f"<disk device='cdrom'><source file='{self.images}/gone.iso'/><target dev='hdc'/></disk></devices>"),
                            ("/srv/gone", "<filesystem><source dir='/srv/gone'/><target dir='x'/></filesystem></devices>"),
                            ("no processor 1000", "</devices><cputune><vcpupin vcpu='0' cpuset='1000'/></cputune>")):
