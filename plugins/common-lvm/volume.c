@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common-lvm/reserve.h"
+#include "common-lvm/spread.h"
 #include "common-lvm/store.h"
 #include "common-lvm/unfinished.h"
 
@@ -285,10 +286,19 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
         return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
 }
 
+static int create_at(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *options, const char *where,
+                     struct storaged_error *err)
+{
+        return lvm_cmd(&l->cmd, "create a volume", err,
+                       "lvcreate -y %s -Wy -Zy -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
+                       vg_is_shared(&l->state) ? "-aey" : "-ay", name, (unsigned long long) bytes, vmid, options, l->vg,
+                       where);
+}
+
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,
                ...)
 {
-        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 256];
+        char options[UNFINISHED_TAG_MAX + LVM_NAME_MAX + 256], where[PATH_MAX] = "";
         va_list ap;
         int r;
 
@@ -303,11 +313,12 @@ int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct s
                                name, (unsigned long long) bytes, vmid, options, l->pool, l->vg);
         if (r == 0 && (thin_spare_reserve(l, name, bytes, err) < 0 || thin_spare_metadata(l, name, err) < 0))
                 return -ENOSPC;
+        if (r == 0 && strstr(options, THIN_TAG))
+                spread_choose(l, bytes, where);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "create a volume", err,
-                            "lvcreate -y %s -Wy -Zy -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s",
-                            vg_is_shared(&l->state) ? "-aey" : "-ay", name, (unsigned long long) bytes, vmid, options,
-                            l->vg);
+                r = create_at(l, name, vmid, bytes, options, where, err);
+        if (r == -ENOSPC && where[0]) /* an extension has just taken those extents */
+                r = create_at(l, name, vmid, bytes, options, "", err);
         if (r == -ENOSPC && strstr(options, THIN_TAG) && bytes <= 2 * l->thin_step)
                 return error_set(err, r,
                                  "storage \"%s\": volume group \"%s\" has %llu MiB free, but thin disk %s starts with "

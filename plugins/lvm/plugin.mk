@@ -26,7 +26,7 @@ install-lvm: $(B)/storaged-cut-off $(LVM_SCRIPTS) dist/storaged-wait-active
 	install -D -m 0644 dist/pve-storage-locks.conf $(DESTDIR)$(unitdir)/pve-storage.target.d/storaged.conf
 
 # What a worker says to LVM, for tests/system/san/test_lvm_*.py.
-test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/lvm-commands
+bench test-binaries contract-binaries check-system run-asan soak-tests run-soak-asan run-soak-other-debian: $(B)/tests/lib/lvm-commands
 $(B)/tests/lib/lvm-commands: tests/lib/lvm-commands.c $(patsubst %.c,$(B)/obj/%.o,$(lvm_SRC)) $(B)/liblvmcommon.a $(B)/libplugincommon.a $(B)/libstoraged.a
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  TEST    $@")

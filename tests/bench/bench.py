@@ -3,7 +3,7 @@
 """The speed figures: a table with target and measured value, and bench.json in the build directory.
 
     bench.py [--quick] [NAME...]     NAME: commands storages raw qcow2 dead memory https noquorum allocs migrate permissions login lvm rbd
-                                     copy copylab mirror guestmigrate
+                                     copy copylab thin oldgroup mirror guestmigrate
 
 Every figure is the median (and p99) of many runs on this machine as it is; commands are timed from exec to exit.
 A ratio compares a command with its limit (limit.c, built by `make bench`); the two run in turns.
@@ -348,6 +348,10 @@ class Bench:
         import copy_lab_figures  # pylint: disable=import-outside-toplevel
         copy_lab_figures.figures(self, record)
 
+    def oldgroup(self):
+        import old_group_figures  # pylint: disable=import-outside-toplevel
+        old_group_figures.figures(record)
+
     def thin(self):
         import thin_figures  # pylint: disable=import-outside-toplevel
         thin_figures.figures(self, record)
@@ -401,7 +405,8 @@ def client(path, k, seconds):
 
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
-             "login", "lvm", "rbd", "copy", "copylab", "thin", "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned"]
+             "login", "lvm", "rbd", "copy", "copylab", "thin", "oldgroup",
+             "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

@@ -10,12 +10,14 @@
  *   repair          what crashes left of snapshots is ended, as when the storage is activated
  *   settle NAME     the same for one volume, as before it is activated
  *   name VMID       the next free name for a qcow2 volume of that guest
+ *   spread MIB      where a thin disk with that step would begin
  *   anything else   a command of LVM
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/spread.h"
 #include "lvm/layers/chain.h"
 #include "wire/volname.h"
 
@@ -94,6 +96,18 @@ static int give_name(Lvm *l, const char *vmid, struct storaged_error *err)
         return r == 0 ? error_set(err, 0, "%s", name) : r;
 }
 
+static int give_extents(Lvm *l, const char *step, struct storaged_error *err)
+{
+        char where[PATH_MAX];
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
+
+        if (r < 0)
+                return r;
+        l->thin_step = strtoull(step, NULL, 10) << 20;
+        spread_choose(l, 2 * l->thin_step, where);
+        return error_set(err, 0, "%s", where);
+}
+
 static int run(Lvm *l, const char *line, struct storaged_error *err)
 {
         if (strcmp(line, "look") == 0) {
@@ -107,6 +121,8 @@ static int run(Lvm *l, const char *line, struct storaged_error *err)
                 return repair(l, err);
         if (strncmp(line, "settle ", 7) == 0)
                 return settle(l, line + 7, err);
+        if (strncmp(line, "spread ", 7) == 0)
+                return give_extents(l, line + 7, err);
         if (strncmp(line, "name ", 5) == 0)
                 return give_name(l, line + 5, err);
         if (strncmp(line, "snapshots ", 10) == 0)

@@ -5,9 +5,6 @@
 #include <sys/param.h>
 
 #define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
-#define STEP_SECONDS 10                /* so that one guest holds the group's lock only now and then */
-#define STEP_DELAYS 50                 /* the same where LVM is slow, but this at most doubles a disk */
-#define STEP_FRACTION 4                /* of the size: each step may add a segment to LVM's metadata */
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
@@ -33,17 +30,14 @@ uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
         return f->size >= f->limit ? 0 : f->size > margin ? f->size - margin : 1;
 }
 
+/* Each extension may add a segment, and the cost of every LVM command grows with the square of their number. */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
-        uint64_t by_delay =
-                MIN(f->size, f->rate / 1000 * STEP_DELAYS * (MIN(p->delay_usec, USEC_PER_SEC) / USEC_PER_MSEC));
-        uint64_t by_rate = MIN(2 * f->size, STEP_SECONDS * f->rate); /* the rate may be that of a short burst */
-        uint64_t step = MAX(MAX(p->step, by_delay), MAX(by_rate, f->size / STEP_FRACTION));
         uint64_t most = get_used(f) + get_used(f) / 2 + 2 * p->step;
 
         if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p) || most < f->size + p->step / 2)
                 return 0;
-        return MIN(MIN(f->limit, most), get_used(f) + thin_get_margin(f, p) + step);
+        return MIN(f->limit, most);
 }
 
 uint64_t thin_get_usec_left(const ThinFill *f)

@@ -66,6 +66,10 @@ class LvmChain(unittest.TestCase):
         self.assertEqual(code, 0, text)
         return text
 
+    def test_a_thin_layer_begins_in_the_middle_of_a_large_gap(self):
+        self.assertRegex(self.worker.do("spread 1")[1], r"^/dev/loop\d+:32-62$")
+        self.assertEqual(self.worker.do("spread 8"), (0, ""))
+
     def test_a_clock_that_jumps(self):
         self.by_storaged("first", 5 * HOUR)
         self.by_storaged("second", 1 * HOUR)

@@ -14,7 +14,7 @@
 
 static const ThinPace pace = { .step = GIB, .delay_usec = 300 * USEC_PER_MSEC };
 
-static void margin_and_step_follow_the_rate_and_the_delay(void **state)
+static void the_margin_follows_the_rate_and_the_delay(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB };
 
@@ -26,11 +26,7 @@ static void margin_and_step_follow_the_rate_and_the_delay(void **state)
         assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 1280 * MIB);
         assert_int_equal(thin_get_wanted(&f, &pace), 3584 * MIB);
         f.size = f.end = 40 * GIB;
-        assert_int_equal(thin_get_wanted(&f, &pace), f.end + (1032 + 15000) * MIB);
-        f = (ThinFill) { .size = 8 * GIB, .limit = 1024 * GIB, .end = 8 * GIB, .rate = 125 * MIB };
-        assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), f.end + (512 + 2500) * MIB);
-        f.size = f.end = 2 * GIB;
-        assert_int_equal(thin_get_wanted(&f, &(ThinPace) { GIB, 400 * USEC_PER_MSEC }), 4 * GIB + 512 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 62 * GIB);
 }
 
 static void no_rate_takes_more_than_half_the_data_and_two_steps(void **state)
@@ -68,7 +64,7 @@ static void a_terabyte_takes_few_segments(void **state)
         unsigned n = 0;
 
         (void) state;
-        for (; n < 30 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
+        for (; n < 14 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
                 f.size = thin_get_wanted(&f, &pace);
         assert_int_equal(f.size, f.limit);
 }
@@ -91,7 +87,7 @@ static void without_an_answer_all_writes_count_as_new(void **state)
         (void) state;
         assert_int_equal(thin_get_wanted(&f, &pace), 0);
         f.is_blind = true;
-        assert_int_equal(thin_get_wanted(&f, &pace), 3 * GIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 4352 * MIB);
 }
 
 static void unflushed_writes_without_an_answer_count_as_data(void **state)
@@ -124,7 +120,7 @@ static void a_hundred_slow_guests_rarely_need_the_groups_lock(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(margin_and_step_follow_the_rate_and_the_delay),
+                cmocka_unit_test(the_margin_follows_the_rate_and_the_delay),
                 cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
                 cmocka_unit_test(unflushed_writes_without_an_answer_count_as_data),
                 cmocka_unit_test(a_burst_causes_one_small_extension),
