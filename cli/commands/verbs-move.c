@@ -35,6 +35,8 @@ static void print_plan(json_object *row)
         print_line("link to its template", json_get_string(row, "linked"));
         if (n > 0)
                 (void) printf("  snapshots: %zu, %s\n", n, json_get_string(snapshots, "fate"));
+        if (json_get(row, "ends_bitmaps"))
+                print_line("warning", "its next backup has to be a full one");
         if (json_get(row, "loses_backups"))
                 print_line("warning", "tools for incremental backups may skip the disk there");
 }

@@ -82,6 +82,7 @@ static int give_image(void *userdata, const ListedImage *image)
                 row.file_bytes = image->format == STORAGED_FORMAT_QCOW2 ? image->attr->bytes : 0;
                 row.chain_bytes = rows->details->chain_bytes;
                 row.is_encrypted = rows->details->is_encrypted;
+                row.has_bitmaps = rows->details->has_bitmaps;
                 row.has_data_file = rows->details->has_data_file;
                 row.has_inner_snapshots = rows->details->has_inner_snapshots;
         }
@@ -108,6 +109,7 @@ static int read_details(FileStore *fs, STORAGED_VOL, struct storaged_volume *ret
                 return error_set(err, r, "%s", why.text);
         ret->chain_bytes = c.used_bytes;
         ret->is_encrypted = c.is_encrypted;
+        ret->has_bitmaps = c.has_bitmaps;
         ret->has_data_file = c.has_data_file;
         ret->has_inner_snapshots = c.n > 0 && (c.n_internal > 0 || c.has_inner);
         return 0;

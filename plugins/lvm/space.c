@@ -214,7 +214,7 @@ typedef struct Listing {
         Lvm *l;
         storaged_volume_fn fn;
         void *userdata;
-        uint64_t bytes; /* of the only volume, by its header; or 0 */
+        ImageInfo image; /* the header of the only volume; or zeroed */
 } Listing;
 
 static int complete_row(void *userdata, const struct storaged_volume *plain)
@@ -231,7 +231,10 @@ static int complete_row(void *userdata, const struct storaged_volume *plain)
                 return to->fn(to->userdata, plain);
         row.space = sum_volume(l, &vol);
         measured = find_measured(l, vg_find(&l->state, vol.name));
-        row.bytes = MAX(row.bytes, to->bytes ?: measured ? measured->bytes : 0);
+        row.bytes = MAX(row.bytes, to->image.bytes ?: measured ? measured->bytes : 0);
+        row.is_encrypted = to->image.is_encrypted;
+        row.has_data_file = to->image.has_data_file;
+        row.has_bitmaps = to->image.has_bitmaps;
         if (template_of(l, vol.name, base)) {
                 template_name_clone(base, vol.name, volname);
                 row.volname = volname;
@@ -260,17 +263,14 @@ int space_list_stamp(void *self, uint64_t *ret, struct storaged_error *err)
         return r;
 }
 
-/* QEMU enlarges an image without telling LVM. 0 if the header can't be read. */
-static uint64_t read_size(Lvm *l, const char *name)
+/* QEMU enlarges an image without telling LVM. *ret stays as it is if the header can't be read. */
+static void read_header(Lvm *l, const char *name, ImageInfo *ret)
 {
         Usage *u = follow_state(l);
-        ImageInfo image;
 
-        if (places_read_header(l, NULL, name, &image) == 0)
-                return image.bytes;
-        if (!u || (!u->places.items && places_read(l, false, &u->places, NULL) < 0))
-                return 0;
-        return places_read_header(l, &u->places, name, &image) == 0 ? image.bytes : 0;
+        if (places_read_header(l, NULL, name, ret) < 0 && u &&
+            (u->places.items || places_read(l, false, &u->places, NULL) == 0))
+                (void) places_read_header(l, &u->places, name, ret);
 }
 
 int space_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, struct storaged_error *err)
@@ -282,6 +282,6 @@ int space_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, 
         if (r == 0 && layer_is_thin(l, vol->name))
                 measure(l, vol->name, 0);
         if (r == 0 && str_eq(vol->format, "qcow2") && vg_find(&l->state, vol->name))
-                listing.bytes = read_size(l, vol->name);
+                read_header(l, vol->name, &listing.image);
         return r < 0 ? r : lvm_stat(l, vol, complete_row, &listing, err);
 }

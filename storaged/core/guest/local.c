@@ -314,6 +314,7 @@ static int join_need(Guest *process, Need *live, Need *n)
                         return -ENOMEM;
         }
         live->role = n->role;
+        live->never_pauses |= n->never_pauses;
         live->is_drive = n->is_drive;
         live->is_configured = true;
         live->is_everywhere = n->is_everywhere;

@@ -53,6 +53,7 @@ const JsonField plan_fields[] = {
         JSON_UINT(MovePlan, avail, "avail", JSON_ALWAYS),
         JSON_STRUCT(MovePlan, snapshots, "snapshots", snapshot_fields),
         JSON_BOOL(MovePlan, loses_backups, "loses_backups"),
+        JSON_BOOL(MovePlan, ends_bitmaps, "ends_bitmaps"),
         { 0 },
 };
 

@@ -160,6 +160,8 @@ static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
                 warn_of_settings(j, d->from);
         if (r >= 0 && d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
+        if (r >= 0 && d->plan.ends_bitmaps)
+                job_log(j, "warning: its dirty bitmaps do not go along: take a full backup");
         if (r >= 0 && d->plan.loses_backups)
                 job_log(j,
                         "warning: tools for incremental backups may skip a disk that is not a qcow2 file: "

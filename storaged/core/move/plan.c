@@ -170,7 +170,8 @@ static bool prefers_qcow2(const Plan *p)
 {
         if (p->n_snapshots > 0)
                 return has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT);
-        return storage_is_thin(p->to) && !p->is_rootdir && !p->use->disk.is_shareable;
+        return storage_is_thin(p->to) && !p->is_rootdir && !p->use->disk.is_shareable &&
+               (!p->use->disk.never_pauses || str_eq(p->to->id, p->from->id));
 }
 
 static bool choose_format(Plan *p)
@@ -231,7 +232,7 @@ static bool choose_thin(Plan *p)
 {
         if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
                 p->thin_step = storage_get_thin_step(p->to);
-        if (p->thin_step > 0 && p->use->disk.never_pauses && p->stat->size >= p->thin_step)
+        if (p->thin_step > 0 && p->use->disk.never_pauses)
                 return refuse(p, OBSTACLE_FORMAT, "remove its werror or error_policy, or use --format raw",
                               "guest %s would lose writes instead of waiting for a thin disk to grow",
                               p->use->guest.id);
@@ -484,6 +485,13 @@ static bool loses_backups(const Plan *p)
                (p->from->type->naming == STORAGED_NAMING_FILE && p->to->type->naming != STORAGED_NAMING_FILE);
 }
 
+static bool ends_bitmaps(const Plan *p)
+{
+        bool is_by_libvirt = p->is_running && p->use->guest.owner == GUEST_LIBVIRT;
+
+        return p->stat->has_bitmaps && !(is_by_libvirt ? str_eq(p->format, "qcow2") : str_eq(p->stream, "qcow2+size"));
+}
+
 static void decide(Plan *p)
 {
         if (!check_mark(p) || !check_link(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) ||
@@ -540,6 +548,7 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
                                                         : SNAPSHOTS_MOVED,
                 .snapshots.is_referenced = p.loss && source->is_in_guest_snapshot,
                 .loses_backups = loses_backups(&p),
+                .ends_bitmaps = ends_bitmaps(&p),
                 .size = source->stat.size,
                 .needed = p.needed,
                 .thin_step = p.thin_step,

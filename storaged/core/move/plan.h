@@ -55,6 +55,7 @@ typedef struct MovePlan {
         enum clone_fate clone;
         SnapshotPlan snapshots;
         bool loses_backups; /* the tools that back its guest up may skip it there */
+        bool ends_bitmaps;
         uint64_t size, needed, avail;
 
         /* in memory */

@@ -46,6 +46,7 @@ void volume_stat_read(json_object *o, VolumeStat *ret)
                               .is_protected = json_get_bool(o, "protected", false),
                               .is_encrypted = json_get(o, "image-encrypted"),
                               .has_data_file = json_get(o, "data-file"),
+                              .has_bitmaps = json_get(o, "bitmaps"),
                               .has_inner_snapshots = json_get(o, "inner-snapshots") };
 }
 

@@ -28,7 +28,7 @@ typedef struct VolumeStat {
         bool is_thin;
         int64_t ctime;
         bool has_size, has_used;
-        bool is_protected, is_encrypted, has_data_file, has_inner_snapshots;
+        bool is_protected, is_encrypted, has_data_file, has_inner_snapshots, has_bitmaps;
 } VolumeStat;
 
 /* From guest_find_use(). Without a guest, the owner is GUEST_NONE. */

@@ -4,11 +4,13 @@
 
 #include <poll.h>
 
+#include "base/fs.h"
 #include "base/procfs.h"
 #include "base/vec.h"
 #include "helpers/guest/qmp.h"
 #include "helpers/guest/stack.h"
 #include "host/guest-process.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -83,6 +85,26 @@ bool fill_never_pauses(json_object *block)
                (json_get_string(block, "qdev") ?: "")[0];
 }
 
+/* With rerror=stop it has a status all the same. QEMU tells the werror of a -device, but not that of a -drive. */
+static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const char *path)
+{
+        AUTO_JSON *args = TEXTS("path", json_get_string(block, "qdev"), "property", "werror"), *answer = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *policy =
+                qmp_call(q, "qom-get", args, &answer, &ignored) < 0 ? "auto" : json_object_get_string(answer);
+        AUTO(freep) char *words = NULL;
+        char file[32];
+        size_t len = 0;
+
+        (void) snprintf(file, sizeof(file), "/proc/%d/cmdline", pid);
+        if (!str_eq(policy, "auto") || fs_read_file(file, 4u << 20, &words, &len) < 0)
+                return str_eq(policy, "report") || str_eq(policy, "ignore");
+        for (const char *word = words; word < words + len; word += strlen(word) + 1)
+                if (strstr(word, path) && (strstr(word, "werror=report") || strstr(word, "werror=ignore")))
+                        return true;
+        return false;
+}
+
 /* The statistics of the node that writes to the drive's device: only its offsets are those of the device. */
 static json_object *find_lowest(json_object *all_stats, json_object *block)
 {
@@ -94,7 +116,7 @@ static json_object *find_lowest(json_object *all_stats, json_object *block)
         return node;
 }
 
-static int add_drive(Qmp *q, json_object *block, json_object *node, json_object *disks, json_object *rows,
+static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, json_object *disks, json_object *rows,
                      struct storaged_error *err)
 {
         json_object *medium = json_get(block, "inserted"), *row;
@@ -116,7 +138,9 @@ static int add_drive(Qmp *q, json_object *block, json_object *node, json_object 
         if (json_add_uint(row, "end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)) < 0 ||
             json_add_bool01(row, "cached",
                             !json_get_bool(json_get(json_get(block, "inserted"), "cache"), "direct", false)) < 0 ||
-            json_add_bool01(row, "never-pauses", fill_never_pauses(block)) < 0 ||
+            (json_get_bool(json_get(disks, device), "policy", false) &&
+             json_add_bool01(row, "never-pauses",
+                             fill_never_pauses(block) || reports_write_errors(q, pid, block, path)) < 0) ||
             json_add_bool01(row, "raw", str_eq(json_get_string(medium, "drv"), "raw")) < 0 ||
             json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
                 return -ENOMEM;
@@ -138,7 +162,9 @@ int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct s
         r = r ?: stack_mend_names(q, blocks, err);
         r = r ?: qmp_call(q, "query-blockstats", NULL, &stats, err);
         JSON_EACH (block, blocks)
-                r = r ?: add_drive(q, block, find_lowest(stats, block), disks, rows, err);
+                r = r
+                            ?: add_drive(q, (pid_t) json_get_int(guest, "pid", 0), block, find_lowest(stats, block),
+                                         disks, rows, err);
         r = r ?: json_add_string(answer, "state", json_get_string(status, "status"));
         if (r < 0)
                 return guest_process_has_ended(guest, 0) ? error_set(err, -ESRCH, "it is no longer running") : r;

@@ -95,6 +95,7 @@ struct storaged_volume {
         bool has_data_file;          /* its data is not in the image */
         bool has_inner_snapshots;    /* inside the files of its chain, where `list_snapshots` does not look */
         struct storaged_space space; /* including its snapshots */
+        bool has_bitmaps;            /* of incremental backups; only from `stat` */
 };
 
 struct storaged_snapshot {

@@ -312,6 +312,8 @@ static int read_volume(const Entry *e, const Key *key, Guest *g)
         is_id = volume.len > 0 && is_volid(volume, text);
         n.is_cdrom = key->role == NEED_MEDIUM || is_word(option_of(e->value, "media="), "cdrom");
         n.is_readonly = n.is_cdrom || is_word(option_of(e->value, "ro="), "1");
+        n.never_pauses = !n.is_readonly && (is_word(option_of(e->value, "werror="), "report") ||
+                                            is_word(option_of(e->value, "werror="), "ignore"));
         n.is_everywhere = is_word(option_of(e->value, "shared="), "1");
         if (!is_id && text[0] != '/' && !str_eq(text, "cdrom"))
                 n.role = NEED_UNKNOWN;

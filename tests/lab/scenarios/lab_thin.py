@@ -127,7 +127,7 @@ class Growth(ThinCase):
         guest.finish()
 
     def test_a_guest_that_would_see_errors_is_refused(self):
-        guest = self.filler(112, 28, options=",werror=report")
+        guest = self.filler(112, 28, options=",werror=report,rerror=stop")
         guest.start(1)
         guest.wait_state("paused")
         self.restart(1, NO_GROWTH)

@@ -46,6 +46,11 @@ class Bitmaps(DaemonTest):
         run("qemu-io", "-f", "qcow2", "-c", "write 9M 1M", "-c", "sigraise 9", self.path, check=False)
         self.assertIn("in-use", self.bitmaps(self.path)["nightly"])
 
+    def test_a_move_says_that_it_ends_them(self):
+        self.d.add_dir("other")
+        self.assertIn("full one", self.d.pvesm("move", self.volume, "other", "--dry-run").out)
+        self.assertIn("take a full backup", self.d.pvesm("move", self.volume, "other").out)
+
     def test_snapshots_and_their_removal_keep_them_whole(self):
         run("qemu-img", "bitmap", "--add", "--disable", "--", self.path, "-old one")
         self.snapshot("add", "first")
