@@ -131,6 +131,50 @@ int chain_read_from(FileStore *fs, Tree *tree, STORAGED_VOL, Chain *ret, struct 
         return 0;
 }
 
+/* An empty file says that the snapshot is being deleted. Its name is no longer than that of the snapshot's file. */
+static int deleting_path(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TREE_PATH_MAX])
+{
+        char file[TREE_NAME_MAX];
+        int n = snprintf(file, sizeof(file), ".del-%s-%s", snap, vol->name);
+
+        return n < 0 || n >= TREE_NAME_MAX ? -ENAMETOOLONG : layout_image_path(fs, vol->vmid, file, ret, NULL);
+}
+
+bool chain_is_deleting(FileStore *fs, STORAGED_VOL, const char *snap)
+{
+        char rel[TREE_PATH_MAX];
+        TreeAttr attr;
+
+        return deleting_path(fs, vol, snap, rel) == 0 && fs->control->ops->stat(fs->control, rel, &attr) == 0;
+}
+
+int chain_need_content(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        if (!chain_is_deleting(fs, vol, snap))
+                return 0;
+        return error_set_param(
+                err, -EBUSY, "snapshot",
+                "volume %s:%s: the deletion of snapshot \"%s\" has begun, so it has lost its content; delete it again",
+                fs->storage, vol->volname, snap);
+}
+
+static int note_deleting(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        char rel[TREE_PATH_MAX] = "", tmp[TREE_PATH_MAX];
+        int r = deleting_path(fs, vol, snap, rel) ?: store_tmp_name(fs, rel, tmp, NULL);
+
+        r = r ?: tree_write_file(fs->data, rel, tmp, "", 0, STORE_FILE_MODE);
+        return r < 0 ? store_fail(fs, err, r, "write", rel) : 0;
+}
+
+void chain_forget_deleting(FileStore *fs, STORAGED_VOL, const char *snap)
+{
+        char rel[TREE_PATH_MAX];
+
+        if (deleting_path(fs, vol, snap, rel) == 0)
+                (void) fs->control->ops->unlink(fs->control, rel); /* usually there is none */
+}
+
 /* Creates a temporary: an overlay on `backing`, a name in the same directory that needn't exist yet. */
 static int make_overlay(FileStore *fs, const char *rel, const char *backing, uint64_t bytes, StoreTmp *tmp,
                         struct storaged_error *err)
@@ -215,6 +259,7 @@ static int add_overlay(FileStore *fs, STORAGED_VOL, const Chain *c, const char *
         if (c->n >= CHAIN_NEW_MAX)
                 return error_set(err, -EMLINK, "volume \"%s\" has %zu snapshots, which is the limit; delete some",
                                  vol->volname, c->n);
+        chain_forget_deleting(fs, vol, snap); /* of an earlier snapshot of that name */
         r = make_overlay(fs, rel, file, c->bytes, &tmp, err);
         if (r == 0) /* bitmaps that are only in snapshots were left there by an earlier release */
                 r = c->has_bitmaps ? file_copy_bitmaps(fs, vol, rel, tmp.rel, err)
@@ -279,7 +324,7 @@ int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap
         int r = chain_refuse_broken(vol, c, err);
 
         if (r == 0)
-                r = find_link(vol, c, snap, &at, err);
+                r = find_link(vol, c, snap, &at, err) ?: chain_need_content(fs, vol, snap, err);
         if (r == 0)
                 r = layout_path(fs, vol, rel, err);
         if (r < 0)
@@ -453,6 +498,8 @@ void chain_finish_deletion(FileStore *fs, const char *intent_rel)
         if (fs->control->ops->unlink(fs->control, rel) == 0)
                 fs->host->log(fs->host->handle, STORAGED_LOG_INFO, "storage %s: finished deleting the snapshot %s",
                               fs->storage, rel);
+        (void) snprintf(rel, sizeof(rel), "%s/.del-%s", dir, twin.name + strlen("snap-"));
+        (void) fs->control->ops->unlink(fs->control, rel);
 }
 
 int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
@@ -504,9 +551,14 @@ int chain_delete(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, 
                 r = graph_check_headers(fs, vol, child_rel, err);
         if (r < 0 || is_dry_run)
                 return r;
+        r = store_may_commit(fs, err) ?: note_deleting(fs, vol, snap, err);
+        if (r < 0)
+                return r;
         if (at + 1 == c->n)
                 r = merge_oldest(fs, vol, rel, child_rel, err);
         else
                 r = merge_upwards(fs, rel, child_rel, c->links[at + 1].file, err);
+        if (r == 0 || at + 1 < c->n) /* a merge upwards leaves the snapshot as it was */
+                chain_forget_deleting(fs, vol, snap);
         return r < 0 ? r : store_fault(fs, "delete-snapshot.done", err);
 }

@@ -43,6 +43,11 @@ int chain_path(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TR
 int chain_reach(FileStore *fs, STORAGED_VOL, const char *snap, char ret[static TREE_PATH_MAX],
                 struct storaged_error *err);
 
+/* Whether its deletion has begun. The oldest snapshot then has newer data, so chain_need_content() gives -EBUSY. */
+bool chain_is_deleting(FileStore *fs, STORAGED_VOL, const char *snap);
+int chain_need_content(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err);
+void chain_forget_deleting(FileStore *fs, STORAGED_VOL, const char *snap);
+
 int chain_snapshot(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, struct storaged_error *err);
 int chain_rollback(FileStore *fs, STORAGED_VOL, const Chain *c, const char *snap, bool is_dry_run,
                    struct storaged_error *err);

@@ -130,7 +130,7 @@ static int export_raw(FileStore *fs, STORAGED_VOL, const char *rel, const char *
                         return r;
         }
         if (snap && c.n > 0) { /* a file of its own */
-                r = chain_reach(fs, vol, snap, snap_rel, err);
+                r = chain_reach(fs, vol, snap, snap_rel, err) ?: chain_need_content(fs, vol, snap, err);
                 rel = snap_rel;
                 snap = NULL;
                 if (r < 0)

@@ -119,7 +119,7 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
         int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 
         if (r == 0 && snap && fs->has_chain)
-                r = chain_reach(fs, vol, snap, rel, err);
+                r = chain_reach(fs, vol, snap, rel, err) ?: chain_need_content(fs, vol, snap, err);
         if (r < 0)
                 return r;
         if (!snap && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE)

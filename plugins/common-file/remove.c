@@ -62,6 +62,7 @@ static int remove_chain(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
                         r = unlink_file(fs, rel);
                 if (r < 0)
                         return store_fail(fs, err, r, "remove", rel);
+                chain_forget_deleting(fs, vol, c.links[i - 1].snap);
         }
         return r < 0 ? error_set(err, r, "volume \"%s\": can't read its chain of snapshots: %s", vol->volname,
                                  strerror(-r))

@@ -273,6 +273,7 @@ int filestore_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, 
                                          .name = c.links[i - 1].snap,
                                          .parent = i < c.n ? c.links[i].snap : NULL,
                                          .ctime = c.links[i - 1].ctime_ns / 1000000000,
+                                         .is_deleting = chain_is_deleting(fs, vol, c.links[i - 1].snap),
                                  });
         if (r != 0 || c.n > 0)
                 return r;

@@ -203,6 +203,7 @@ static void chain_survives_kills(void **state)
 
         die_at("dir.delete-snapshot.merged", delete_s1); /* downwards: done again */
         must(fixture_activate());
+        assert_int_equal(dir_plugin.rollback(fx.self, vol(DISK), "s1", &fx.err), -EBUSY);
         assert_true(guest_has(FILE_AT, "qcow2", 3, "0 64k"));
         must(dir_plugin.delete_snapshot(fx.self, vol(DISK), "s1", &fx.err));
         assert_string_equal(snapshots(), "");
