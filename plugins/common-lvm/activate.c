@@ -23,7 +23,7 @@
 
 typedef struct Openers {
         char text[256];
-        bool is_lasting; /* not only udev */
+        bool is_lasting; /* not only udev, or a worker that measures it */
 } Openers;
 
 static int add_opener(void *userdata, const char *what)
@@ -31,13 +31,14 @@ static int add_opener(void *userdata, const char *what)
         Openers *o = userdata;
         size_t n = strlen(o->text);
 
-        if (!strstr(what, "udev") && !strstr(what, "(blkid)") && !strstr(what, "(gone)"))
+        if (!strstr(what, "udev") && !strstr(what, "(blkid)") && !strstr(what, "(gone)") &&
+            !strstr(what, "(storaged-worker)"))
                 o->is_lasting = true;
         (void) snprintf(o->text + n, sizeof(o->text) - n, "%s%s", n ? ", " : "", what);
         return 0;
 }
 
-/* Waits while only udev has it open. There is no event for the end of its scan, so we poll. */
+/* Waits while only those have it open. There is no event for the end of their reading, so we poll. */
 static int wait_closed(Lvm *l, const char *name, DmDevice *d, struct storaged_error *err)
 {
         int r = 0;

@@ -207,6 +207,40 @@ int dm_make_error(const char *vg, const char *lv, struct storaged_error *err)
         return 0;
 }
 
+static bool copy_targets(struct dm_task *from, struct dm_task *to, uint64_t sectors)
+{
+        uint64_t start = 0, length = 0;
+        char *type = NULL, *params = NULL;
+        void *next = NULL;
+
+        do {
+                next = dm_get_next_target(from, next, &start, &length, &type, &params);
+                if (!type || strcmp(type, "linear") != 0 ||
+                    !dm_task_add_target(to, start, MIN(length, sectors - start), type, params))
+                        return false;
+        } while (next && start + length < sectors);
+        return true;
+}
+
+int dm_shorten(const char *vg, const char *lv, uint64_t bytes, struct storaged_error *err)
+{
+        AUTO(dm_task_destroyp) struct dm_task *table = NULL, *load = NULL, *resume = NULL;
+        uint32_t cookie = 0;
+        bool is_done;
+        int r = task_new(DM_DEVICE_TABLE, vg, lv, &table);
+
+        r = r ?: task_new(DM_DEVICE_RELOAD, vg, lv, &load);
+        r = r ?: task_new(DM_DEVICE_RESUME, vg, lv, &resume);
+        if (r < 0)
+                return no_task(err, r);
+        if (!dm_task_run(table) || !copy_targets(table, load, bytes / 512) || !dm_task_run(load) ||
+            !dm_task_set_cookie(resume, &cookie, 0))
+                return cannot(err, dm_task_get_errno(load), "shorten", vg, lv);
+        is_done = dm_task_run(resume);
+        (void) dm_udev_wait(cookie); /* also after an error, to free the cookie */
+        return is_done ? 0 : cannot(err, dm_task_get_errno(resume), "shorten", vg, lv);
+}
+
 /* The LV of a device's name, "vg-vm--100--disk--0" -> "vm-100-disk-0"; false: an internal device of LVM. */
 static bool split_name(const char *vg, const char *device, char *lv, size_t size)
 {

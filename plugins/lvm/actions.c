@@ -444,7 +444,7 @@ static int grow_thin(Act *a)
 
 static int bypass_top(Act *a)
 {
-        return chain_bypass_top(a->l, arg(a, "volume"), a->err);
+        return chain_bypass_top(a->l, arg(a, "volume"), arg(a, "paused-at"), a->err);
 }
 
 static int link_layers(Act *a)
@@ -634,7 +634,7 @@ const struct storaged_action lvm_actions[] = {
         { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
-        { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE, p_volume },
+        { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE, room_trim_params },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),

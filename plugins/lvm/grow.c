@@ -316,12 +316,14 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_shared = storaged_config_get_bool(args, "shared"),
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
-        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err)
-                        ?: dm_lookup(l->vg, g.name, &g.device, err);
-        const uint64_t before = g.device.bytes;
+        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
+        AUTO(closep) int lock = r < 0 ? r : thin_lock_size(l, g.name, true, err);
+        uint64_t before;
 
+        r = lock < 0 && lock != -ENOENT ? lock : dm_lookup(l->vg, g.name, &g.device, err);
         if (r < 0)
                 return r;
+        before = g.device.bytes;
         if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
                 return error_set(err, -ESTALE, "volume %s:%s is no longer active on node %s", l->storage, g.name,
                                  l->host->node);

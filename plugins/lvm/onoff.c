@@ -81,11 +81,23 @@ static void gather_bitmaps(Lvm *l, STORAGED_VOL)
                 chain[n++] = k;
         while (r == 0 && n > 0)
                 r = layer_raise_bitmaps(l, chain[--n]->lv, vol->name, end, &ignored);
+        if (r == -EBUSY) /* a crash has broken the volume's own */
+                (void) chain_drop_old_bitmaps(l, all, &ignored);
         if (r == -ETIME)
                 l->host->log(l->host->handle, STORAGED_LOG_WARNING,
                              "volume %s:%s still has dirty bitmaps in its snapshots: until further activations have "
                              "gathered them, back it up only while its guest runs",
                              l->storage, vol->name);
+}
+
+/* QEMU refuses to resize an image that has one. But they keep older parts from answering for the volume. */
+static void drop_broken_bitmaps(Lvm *l, STORAGED_VOL)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (strcmp(vol->format, "qcow2") == 0 && layer_has_bitmaps(l, vol->name) &&
+            lvm_each_snapshot(l, vol, has_bitmaps, l) == 0 && lvm_refuse_open(l, vol->name, NULL) == 0)
+                (void) layer_drop_bitmaps(l, vol->name, BITMAPS_BROKEN, &ignored);
 }
 
 /* If the volume is active, so are its snapshots, with the same lock; leave them. */
@@ -173,6 +185,7 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
                 r = template_hold(l, base, err);
         if (r == 0 && mode == STORAGED_ACTIVATION_EXCLUSIVE) {
                 gather_bitmaps(l, vol);
+                drop_broken_bitmaps(l, vol);
                 trim_snapshots(l, vol);
         }
         return r;

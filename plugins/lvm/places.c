@@ -131,3 +131,8 @@ int places_read_end(const Lvm *l, const Places *p, const char *lv, uint64_t *ret
 {
         return image_qcow2_end(read_bytes, &(Reader) { l, p, lv }, ret);
 }
+
+int places_read_lacking(const Lvm *l, const char *from, const char *to, uint64_t *ret)
+{
+        return image_qcow2_lacking(read_bytes, &(Reader) { l, NULL, from }, &(Reader) { l, NULL, to }, ret);
+}

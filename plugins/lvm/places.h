@@ -20,3 +20,5 @@ void places_deinit(Places *p);
 int places_read_header(const Lvm *l, const Places *p, const char *lv, ImageInfo *ret);
 int places_read_used(const Lvm *l, const Places *p, const VgLv *lv, uint64_t *ret);
 int places_read_end(const Lvm *l, const Places *p, const char *lv, uint64_t *ret);
+/* Of two active LVs: image_qcow2_lacking(). */
+int places_read_lacking(const Lvm *l, const char *from, const char *to, uint64_t *ret);

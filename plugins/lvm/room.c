@@ -88,6 +88,9 @@ const struct storaged_property room_trim_params[] = {
           .type = STORAGED_PROPERTY_INTEGER,
           .max = INT64_MAX / 2,
           .description = "Its guest is paused, and has written nothing beyond this byte of the logical volume." },
+        { .name = "resumed",
+          .type = STORAGED_PROPERTY_BOOLEAN,
+          .description = "Its guest runs again: reduce the volume to what was left of its device." },
         { 0 },
 };
 
@@ -126,18 +129,17 @@ int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, str
 }
 
 /*
- * It keeps the room of a new disk. Less than that again is not worth pausing a guest for. The image is new, and nobody
+ * It keeps the room of a new disk. A little more is not worth pausing a guest for. The image is new, and nobody
  * has written beyond its end. So it is neither checked nor cleared, which would take the longer the larger it is.
  */
-static int trim(Lvm *l, const char *name, uint64_t size, const char *paused_at, struct storaged_error *err)
+static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *err)
 {
-        uint64_t end = 0, spare = 2 * l->thin_step, written = strtoull(paused_at ?: "0", NULL, 10);
+        uint64_t end = 0, spare = 2 * l->thin_step;
         int r = thin_end(l, name, &end, err);
 
-        end = MAX(end, written);
-        if (r < 0 || size < lvm_round_up(l, end + spare) + spare)
+        if (r < 0 || size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
                 return r;
-        r = paused_at ? 0 : lvm_refuse_open(l, name, err);
+        r = lvm_refuse_open(l, name, err);
         r = r ?: lvm_before(l, "thin.trim", err);
         return r ?: thin_reduce(l, name, lvm_round_up(l, end + spare), err);
 }
@@ -147,15 +149,23 @@ int room_trim(Lvm *l, const struct storaged_config *args, struct storaged_error 
         struct storaged_volname vol = { .size = sizeof(vol) };
         enum LvmHold hold = LVM_NOT_HELD;
         const VgLv *lv = NULL;
-        int r = find_volume(l, args, &vol, &lv, err);
+        const char *paused_at = storaged_config_get(args, "paused-at");
         uint64_t size;
+        int r;
 
+        if (paused_at) { /* not even a report of LVM */
+                r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
+                return r ?: thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
+        }
+        r = find_volume(l, args, &vol, &lv, err);
         if (r < 0 || !thin_is(lv))
                 return r;
+        if (storaged_config_get_bool(args, "resumed"))
+                return thin_fit(l, vol.name, vol.name, err);
         size = lv->bytes;
         r = lvm_hold(l, vol.name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
-                r = trim(l, vol.name, size, storaged_config_get(args, "paused-at"), err);
+                r = trim(l, vol.name, size, err);
         lvm_let_go(l, vol.name, hold);
         return r;
 }

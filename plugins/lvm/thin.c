@@ -3,9 +3,12 @@
 #include "lvm/thin.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <sys/file.h>
 #include <sys/param.h>
 
+#include "common-lvm/dm.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/places.h"
 #include "wire/json.h"
@@ -124,4 +127,54 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         if (r == 0)
                 r = thin_reduce(l, name, end, err);
         return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+}
+
+/* --- under a running guest */
+
+/* The lock is on the device's directory in sysfs, because an open device would count as being in use. */
+int thin_lock_size(const Lvm *l, const char *volume, bool waits, struct storaged_error *err)
+{
+        AUTO(closep) int fd = -EBADF;
+        char path[64];
+        DmDevice d;
+        int r = dm_lookup(l->vg, volume, &d, err);
+
+        if (r < 0)
+                return r;
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", d.major, d.minor);
+        fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd < 0 || TEMP_FAILURE_RETRY(flock(fd, waits ? LOCK_EX : LOCK_EX | LOCK_NB)) < 0)
+                return error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
+        return TAKE_FD(fd);
+}
+
+int thin_shorten(Lvm *l, const char *volume, const char *name, uint64_t written, struct storaged_error *err)
+{
+        AUTO(closep) int lock = thin_lock_size(l, volume, false, err);
+        uint64_t end = 0;
+        DmDevice d;
+        int r = lock < 0 ? lock : thin_end(l, name, &end, err);
+
+        r = r ?: dm_lookup(l->vg, name, &d, err);
+        if (r != 0)
+                return r;
+        end = roundup(MAX(end, written) + 2 * l->thin_step, 1 << 20);
+        return end < d.bytes ? dm_shorten(l->vg, name, end, err) : 0;
+}
+
+int thin_fit(Lvm *l, const char *volume, const char *name, struct storaged_error *err)
+{
+        AUTO(closep) int lock = thin_lock_size(l, volume, true, err);
+        const VgLv *lv = NULL;
+        uint64_t end = 0;
+        DmDevice d;
+        int r = lock < 0 ? lock : find_current(l, name, &lv, err);
+
+        r = r ?: dm_lookup(l->vg, name, &d, err);
+        if (r != 0 || !thin_is(lv) || d.n_open == 0 || lvm_round_up(l, d.bytes) >= lv->bytes)
+                return r;
+        r = thin_end(l, name, &end, err) ?: lvm_before(l, "thin.fit", err);
+        if (r < 0 || end > d.bytes)
+                return r;
+        return thin_reduce(l, name, lvm_round_up(l, d.bytes), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 }

@@ -32,3 +32,13 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, STORAG
 int thin_trim(Lvm *l, const char *name, uint64_t spare, STORAGED_ERR);
 /* Only its last step, for room that nobody has written to. It leaves l->state outdated. */
 int thin_reduce(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
+
+/*
+ * A layer of `volume` is reduced under a running guest in two steps, so that the guest does not wait for LVM. While it
+ * is paused, and has written nothing beyond `written`, thin_shorten() cuts the device down to the room of a new disk.
+ * thin_fit() then reduces the LV to its device. It does nothing if the device has been refreshed in between.
+ */
+int thin_shorten(Lvm *l, const char *volume, const char *name, uint64_t written, STORAGED_ERR);
+int thin_fit(Lvm *l, const char *volume, const char *name, STORAGED_ERR);
+/* Keeps those two and the extensions of an active volume apart, until the returned descriptor is closed. */
+int thin_lock_size(const Lvm *l, const char *volume, bool waits, STORAGED_ERR);

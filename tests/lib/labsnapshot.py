@@ -79,9 +79,12 @@ class Blockdev(Drive):
 
 
 class Domain(Drive):
+    DRIVER = ""
+
     def __init__(self, test, volumes):
         super().__init__(test, volumes)
-        disks = "".join(f"<disk type='block'><driver type='qcow2' cache='none'/><source dev='{disk}'/><target dev='vd{letter}'/></disk>"
+        disks = "".join(f"<disk type='block'><driver type='qcow2' cache='none' {self.DRIVER}/>"
+                        f"<source dev='{disk}'/><target dev='vd{letter}'/></disk>"
                         for letter, disk in zip("ab", self.disks))
         (self.share / f"{self.name}.xml").write_text(
             f"<domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'><name>{self.name}</name><memory unit='MiB'>16</memory>"
@@ -124,7 +127,7 @@ class SnapshotCase(ThinCase):
     vmid = 100
 
     def guest(self, kind, disks=1, n=1):
-        if kind is Domain and self.on(1, "test -S /run/libvirt/libvirt-sock")[0] != 0:
+        if issubclass(kind, Domain) and self.on(1, "test -S /run/libvirt/libvirt-sock")[0] != 0:
             self.assertEqual(self.command("libvirt").returncode, 0)
         SnapshotCase.vmid += 1
         guest = kind(self, [self.alloc(1, self.vmid, "1G") for _ in range(disks)])

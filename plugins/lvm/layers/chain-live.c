@@ -291,8 +291,10 @@ static int replace_child(Lvm *l, STORAGED_VOL, const char *heir, const char *chi
 {
         char lv[LVM_NAME_MAX];
 
-        if (chain_is_top(child))
-                return replace_swap(l, vol, vol->name, heir, err);
+        if (chain_is_top(child)) {
+                (void) thin_fit(l, vol->name, heir, NULL); /* else its rename restores the device's size */
+                return vg_refresh(&l->state, &l->cmd, l->vg, err) ?: replace_swap(l, vol, vol->name, heir, err);
+        }
         return lvm_snapshot_name(vol, child, lv, err) ?: replace_swap(l, vol, lv, heir, err);
 }
 
@@ -390,7 +392,7 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
 }
 
 /* The guest is paused meanwhile, so this runs no command of LVM. */
-int chain_bypass_top(Lvm *l, const char *volume, struct storaged_error *err)
+int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         AUTO(open_files_deinit) OpenFiles open = { 0 };
@@ -404,6 +406,8 @@ int chain_bypass_top(Lvm *l, const char *volume, struct storaged_error *err)
             find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
                 return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
                                  vol.name);
+        if (paused_at) /* else it keeps that room */
+                (void) thin_shorten(l, vol.name, top.backing, strtoull(paused_at, NULL, 10), NULL);
         return layer_empty(l, vol.name, err);
 }
 

@@ -37,8 +37,11 @@ int chain_repair(Lvm *l, STORAGED_ERR);
 int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 /* The part of it for the steps of chain-live.c. */
 int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
-/* The action bypass-top: once the guest writes to the snapshot that it has merged its top into, that hides nothing. */
-int chain_bypass_top(Lvm *l, const char *volume, STORAGED_ERR);
+/*
+ * The action bypass-top: once the guest writes to the snapshot that it has merged its top into, that hides nothing.
+ * With `paused_at`, which may be NULL, the snapshot also gives up the room that the merge has not needed.
+ */
+int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */
 void chain_drop_unused(Lvm *l, const char *volume);
 /* The devices of snapshots are read-only below a guest of libvirt. This lifts that once the guest has closed them. */

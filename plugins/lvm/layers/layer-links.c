@@ -8,6 +8,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "lvm/layers/layer.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-rows.h"
 
@@ -87,6 +88,7 @@ int layer_links_make(Lvm *l, const char *volume, json_object **ret, struct stora
         make_directory("/dev/storaged");
         make_directory(LAYER_LINKS);
         r = r ?: lvm_list_chain(l, &k.vol, add_layer, &k, err);
+        r = r ?: json_add_bool01(answer, "thin", layer_is_thin(l, k.vol.name));
         if (r < 0)
                 return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
         sweep(l);

@@ -11,6 +11,7 @@
 #include "base/str.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/replace.h"
+#include "lvm/places.h"
 #include "lvm/space.h"
 
 #define SCAN_SPEEDUP 32 /* without a new backing file, qemu-img rebase also reads the holes, about this much faster */
@@ -81,6 +82,24 @@ static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t s
         return r ?: lvm_fault(l, "merge.extended", err);
 }
 
+/* The data that `to` gets from `from`, of at most `most` bytes. Only a full group is worth reading all their tables. */
+static uint64_t measure_need(const Lvm *l, const char *from, const char *to, uint64_t most)
+{
+        uint64_t lacking = most;
+
+        if (most > l->state.free)
+                (void) places_read_lacking(l, from, to, &lacking);
+        return MIN(lacking, most);
+}
+
+static bool has_room(Lvm *l, const char *from, const char *to)
+{
+        uint64_t end = 0, need = measure_need(l, from, to, space_used_now(l, from));
+
+        return need <= l->state.free ||
+               (thin_end(l, to, &end, NULL) == 0 && end + need <= vg_find(&l->state, to)->bytes + l->state.free);
+}
+
 static bool can_grow(const Lvm *l, const char *name)
 {
         const VgLv *lv = vg_find(&l->state, name);
@@ -92,7 +111,8 @@ static bool can_grow(const Lvm *l, const char *name)
 static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const char *target,
                           struct storaged_error *err)
 {
-        uint64_t more = space_used_now(m->l, target == child ? m->snapshot->lv : child);
+        const char *source = target == child ? m->snapshot->lv : child;
+        uint64_t more = measure_need(m->l, source, target, space_used_now(m->l, source));
 
         for (;; more = MAX(2 * more, m->l->thin_step)) {
                 int r = make_room(m, target, more, 0, err);
@@ -154,7 +174,9 @@ static bool prefers_commit(const Merge *m, const char *child)
         if (!layer_is_thin(m->l, k->lv) || !layer_is_thin(m->l, child) || (above && above->is_deleting) ||
             (above ? above->bytes : m->all->bytes) < k->bytes)
                 return false;
-        return space_used_now(m->l, child) < space_used_now(m->l, k->lv) + (k->on[0] ? 0 : k->bytes / SCAN_SPEEDUP);
+        if (space_used_now(m->l, child) < space_used_now(m->l, k->lv) + (k->on[0] ? 0 : k->bytes / SCAN_SPEEDUP))
+                return has_room(m->l, child, k->lv);
+        return !has_room(m->l, k->lv, child);
 }
 
 /* Into all snapshots that are based on it, except `spared`, which may be NULL. */
@@ -236,18 +258,19 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         Lvm *l = m->l;
         const char *lv = m->snapshot->lv;
         const Link *above = links_of(m->all, child);
-        uint64_t more = (above ? 1 : 2) * l->thin_step;
+        uint64_t more = (above ? 1 : 2) * l->thin_step, most, need;
         int r;
 
         if (!commits && links_of(m->all, m->snapshot->on)) {
                 r = above ? layer_change(l, child, err, "--addtag " LOOSE_TAG) : 0;
-                return r ?: make_room(m, child, space_used_now(l, lv), more, err);
+                return r ?: make_room(m, child, measure_need(l, lv, child, space_used_now(l, lv)), more, err);
         }
         if (above && above->is_deleting)
                 return links_need_content(l, m->vol, above, err);
-        r = allow_size_of(m, child, err);
         /* The tables of the guest's layer may be in QEMU's cache. */
-        r = r ?: make_room(m, lv, above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes, more, err);
+        most = above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes;
+        need = measure_need(l, child, lv, most);
+        r = allow_size_of(m, child, err) ?: make_room(m, lv, need, most - need + more, err);
         return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 

@@ -2,8 +2,8 @@
 /*
  * The record of a loan is written before the volume is extended, and removed after it was reduced again. Reducing is
  * safe only while nothing writes. So it happens under the storage's lock, which keeps others from activating the
- * volume, and while the volume is closed or its guest is paused. We then hold the guest's monitor, so nobody can
- * continue it.
+ * volume, and while the volume is closed. A running guest is paused only while its device is shortened, and we hold
+ * its monitor, so nobody can continue it. The volume follows afterwards.
  */
 #include "core/pve/loan.h"
 
@@ -87,11 +87,11 @@ static int lock(Loan *l)
         return job_lock_volume(l->job, l->volid, LOCK_STORAGE, LOCK_WAIT_USEC, &l->lock, l->err) ?: check_lease(l);
 }
 
-static int act(Loan *l, const char *name, const char *paused_at, json_object **ret)
+static int act(Loan *l, const char *name, const char *key, const char *value, json_object **ret)
 {
         Core *c = job_get_core(l->job);
         const ThinCall call = { .worker = &l->worker, .storage = l->storage };
-        const JobAction action = { .action = name, .args = { { "volume", l->volname }, { "paused-at", paused_at } } };
+        const JobAction action = { .action = name, .args = { { "volume", l->volname }, { key, value } } };
         int r = job_thin_act(l->job, &call, &action, l->lock, ret, l->err);
 
         storage_touch(c, l->storage);
@@ -140,7 +140,7 @@ static int trim_paused(Loan *l, const Need *drive)
         (void) fault_point("loan.paused");
         if (r >= 0 && !highest)
                 return error_set(l->err, -EIO, "QEMU does not say how far it has written");
-        return r < 0 ? r : act(l, "thin-trim", json_object_get_string(highest), NULL);
+        return r < 0 ? r : act(l, "thin-trim", "paused-at", json_object_get_string(highest), NULL);
 }
 
 static int resume(Loan *l)
@@ -165,7 +165,7 @@ static int trim_running(Loan *l, const Need *drive)
                 r = -EIO;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
-        return r;
+        return r ?: act(l, "thin-trim", "resumed", "1", NULL);
 }
 
 /* --- ending a loan */
@@ -185,7 +185,7 @@ static int trim(Loan *l)
         r = r ?: lock(l);
         if (r < 0)
                 return r;
-        r = act(l, "thin-trim", NULL, NULL);
+        r = act(l, "thin-trim", NULL, NULL, NULL);
         return r == -EBUSY && drive ? trim_running(l, drive) : r;
 }
 
@@ -209,7 +209,7 @@ static int conclude(Loan *l, int r)
 static int lend(Loan *l, json_object **ret)
 {
         bool was_short = l->is_short;
-        int r = act(l, "thin-lend", NULL, ret);
+        int r = act(l, "thin-lend", NULL, NULL, ret);
 
         l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
         return r < 0 || l->is_short == was_short || !volume_get_activator(l->records) ? r : save(l, NULL);
@@ -334,7 +334,7 @@ static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error
         AUTO(loan_deinit) Loan l;
 
         (void) ret;
-        return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL)
+        return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL, NULL)
                 ?: job_record_remove(j, RECORD_LOAN, volid, NULL, err);
 }
 

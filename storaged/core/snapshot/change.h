@@ -67,8 +67,9 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
 int change_step(Job *j, Change *c, const ChangeDisk *d, const char *step, const char *image,
                 struct storaged_error *err);
 int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err);
-/* An action of the volume's storage. */
-int change_act(Job *j, const ChangeDisk *d, const char *action, json_object **ret, struct storaged_error *err);
+/* An action of the volume's storage. `paused_at` may be NULL. */
+int change_act(Job *j, const ChangeDisk *d, const char *action, const char *paused_at, json_object **ret,
+               struct storaged_error *err);
 /* Replace d->layers, or only what the guest has open. */
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
 int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);

@@ -11,6 +11,8 @@ static const JsonField layer_fields[] = {
 const JsonField layers_fields[] = {
         JSON_STRUCTS(Layers, stored, "stored", layer_fields),
         JSON_STRINGS(Layers, open, "layers"),
+        JSON_UINT(Layers, written, "written"),
+        JSON_BOOL(Layers, is_thin, "thin"),
         { 0 },
 };
 

@@ -12,6 +12,8 @@ typedef struct Layer {
 typedef struct Layers {
         VEC(Layer) stored; /* by the headers, without a template's images */
         StrList open;      /* the guest's paths */
+        uint64_t written;  /* how far QEMU has written in the first of these */
+        bool is_thin;
 } Layers;
 
 extern const JsonField layers_fields[];

@@ -77,6 +77,13 @@ static int add_snapshot(Job *j, Change *c, struct storaged_error *err)
         return r;
 }
 
+/* A guest that waits for space can't be pinned, and has not opened the snapshots on other branches. */
+static bool needs_pin(const Change *c, const ChangeDisk *d)
+{
+        return layers_match(&d->layers) != LAYERS_PINNED &&
+               (c->action == SNAPSHOT_ADD || layers_find(&d->layers, c->name));
+}
+
 int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -86,7 +93,7 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
         if (r < 0)
                 return r;
         CHANGE_EACH_DISK (d, c)
-                if (r >= 0 && layers_match(&d->layers) != LAYERS_PINNED)
+                if (r >= 0 && needs_pin(c, d))
                         r = pin_disk(j, c, d, err);
         if (r >= 0)
                 r = c->action == SNAPSHOT_ADD ? add_snapshot(j, c, err) : merge_run(j, c, limit, err);

@@ -8,9 +8,14 @@
  */
 #include "core/snapshot/change.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
+#include "base/fs.h"
 #include "core/guest/block-job.h"
+#include "core/snapshot/merge-pace.h"
 #include "core/volume/lock.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
@@ -26,6 +31,8 @@ typedef struct Commit {
         Limit *limit;
         bool is_of_top;
         uint64_t speed, first_pass;
+        MergePace pace;
+        uint64_t sectors_read, read_usec; /* of the child's device; and when */
         struct storaged_error *err;
 } Commit;
 
@@ -34,11 +41,32 @@ static json_object *with_number(json_object *o, const char *key, uint64_t value)
         return json_with(o, key, json_object_new_uint64(value));
 }
 
+/* Up to the first count, and if the kernel has none, it is the limit itself. */
+static uint64_t pace_lower_merge(Commit *m)
+{
+        uint64_t rate = limit_get_rate(m->limit), before = m->sectors_read, since = m->read_usec;
+        AUTO(freep) char *counters = NULL;
+        char path[64];
+        struct stat st;
+
+        if (stat(m->child->link, &st) < 0)
+                return rate;
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(st.st_rdev), minor(st.st_rdev));
+        if (fs_read_file(path, 4096, &counters, NULL) < 0 ||
+            sscanf(counters, "%*s %*s %" SCNu64, &m->sectors_read) != 1)
+                return rate;
+        m->read_usec = now_usec();
+        return since > 0 ? merge_pace_next(&m->pace, rate, (m->sectors_read - before) * 512, m->read_usec - since)
+                         : rate;
+}
+
 /* What is left after the first pass are the guest's own writes: with a limit, the merge might never catch up. */
 static int keep_speed(Commit *m, uint64_t done)
 {
-        uint64_t speed = m->is_of_top && m->first_pass > 0 && done >= m->first_pass ? 0 : limit_get_rate(m->limit);
+        uint64_t speed = m->is_of_top ? limit_get_rate(m->limit) : pace_lower_merge(m);
 
+        if (m->is_of_top && m->first_pass > 0 && done >= m->first_pass)
+                speed = 0;
         if (speed == m->speed)
                 return 0;
         m->speed = speed;
@@ -81,6 +109,18 @@ static int follow(Commit *m)
         }
 }
 
+/* libvirt does this itself. */
+static void carry_bitmaps(const Commit *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (m->change->guest.owner != GUEST_LIBVIRT &&
+            change_ask(m->job, m->change, m->disk, "carry", TEXTS("top", m->child->link, "base", m->base->link), NULL,
+                       &why) < 0)
+                job_log(m->job, "WARN: the disk loses its dirty bitmaps, so its next backup must be a full one: %s",
+                        why.text);
+}
+
 /* The lock comes first, so that the guest does not wait for it. */
 static int pivot(Commit *m)
 {
@@ -91,6 +131,8 @@ static int pivot(Commit *m)
         r = r ?: keep_speed(m, m->first_pass = 1);
         r = r ?: job_lock_volume(m->job, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &c->lock, m->err);
         r = r ?: change_pause(m->job, c, m->err);
+        if (r >= 0)
+                carry_bitmaps(m);
         r = r ?: job_block_job_pivot(m->job, &m->block_job, &m->status, m->err);
         if (r < 0 || block_job_has_ended(&m->status))
                 return r;

@@ -2,6 +2,8 @@
 /* Ends a change, however far it has come. What the guest has open decides: it is never switched back. */
 #include "core/snapshot/change.h"
 
+#include <inttypes.h>
+
 #include <storaged/plugin.h>
 
 #include "base/log.h"
@@ -25,10 +27,14 @@ static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, st
 static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        /* Only the merge itself has the lock. After an interruption, the guest may be running. */
+        bool shortens = c->lock && d->layers.is_thin && d->layers.written > 0;
+        char written[24];
         int r = 0;
 
+        (void) snprintf(written, sizeof(written), "%" PRIu64, d->layers.written);
         if (c->action == SNAPSHOT_REMOVE && change_tell(j, c, d, "flush-all", &why) >= 0 &&
-            change_act(j, d, "bypass-top", NULL, &why) >= 0) {
+            change_act(j, d, "bypass-top", shortens ? written : NULL, NULL, &why) >= 0) {
                 c->lock = cluster_lock_release(c->lock);
                 r = change_resume(j, c, err) ?: change_fault("merge.bypassed", err);
         } else if (why.code < 0) {

@@ -218,6 +218,55 @@ static int op_show(Stack *s)
 
         LAYER_EACH (layer, s->top)
                 r = r ?: json_push(paths, json_object_new_string(get_path(s, layer)));
+        return r
+                       ?: json_add_uint(
+                                  *s->ret, "written",
+                                  json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0));
+}
+
+/* --- transactions */
+
+/* Takes `data`. */
+static int add_action(json_object *actions, const char *type, json_object *data)
+{
+        return json_push(actions, json_with(TEXTS("type", type), "data", data));
+}
+
+static json_object *get_bitmaps(const Stack *s, const char *node)
+{
+        return json_get(json_find_row(s->nodes, "node-name", node), "dirty-bitmaps");
+}
+
+static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char *from, const char *to)
+{
+        const char *name = json_get_string(bitmap, "name");
+        AUTO_JSON *merge = TEXTS("node", to, "target", name);
+        AUTO_JSON *copy =
+                with_flag(TEXTS("node", to, "name", name), "disabled", !json_get_bool(bitmap, "recording", true));
+        int r = json_copy_members(copy, bitmap, (const char *const[]) { "granularity", "persistent", NULL });
+
+        r = r ?: json_push(json_ensure(merge, "bitmaps", json_object_new_array), TEXTS("node", from, "name", name));
+        r = r ?: add_action(actions, "block-dirty-bitmap-add", TAKE(copy));
+        return r ?: add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
+}
+
+/* The dirty bitmaps of backup tools follow the layer that is written. Those of QEMU's jobs have no name. */
+static int add_bitmaps(const Stack *s, json_object *actions, const char *from, const char *to, bool moves)
+{
+        int r = 0;
+
+        JSON_EACH (bitmap, get_bitmaps(s, from)) {
+                const char *name = json_get_string(bitmap, "name");
+
+                if (r < 0 || !name || json_get_bool(bitmap, "busy", false))
+                        continue;
+                if (json_find_row(get_bitmaps(s, to), "name", name))
+                        r = execute(s, "block-dirty-bitmap-remove", TEXTS("node", to, "name", name), NULL);
+                if (r >= 0 && !json_get_bool(bitmap, "inconsistent", false))
+                        r = add_bitmap_copy(actions, bitmap, from, to);
+                if (r >= 0 && moves)
+                        r = add_action(actions, "block-dirty-bitmap-remove", TEXTS("node", from, "name", name));
+        }
         return r;
 }
 
@@ -265,12 +314,10 @@ static json_object *describe_layer(const Stack *s, const char *driver, const cha
 static int add_overlay(const Stack *s, const char *path, json_object *actions)
 {
         AUTO_JSON *overlay = with_no_backing(describe_layer(s, "qcow2", path));
-        json_object *action = json_push_object(actions);
+        int r = add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", get_name(overlay)));
 
-        if (json_add_string(action, "type", "blockdev-snapshot") < 0 ||
-            json_add_new(action, "data", TEXTS("node", get_name(s->top), "overlay", get_name(overlay))) < 0)
-                return error_oom(s->err);
-        return execute(s, "blockdev-add", TAKE(overlay), NULL);
+        r = r ?: add_bitmaps(s, actions, get_name(s->top), get_name(overlay), true);
+        return r ?: execute(s, "blockdev-add", TAKE(overlay), NULL);
 }
 
 static int op_push(Stack *s)
@@ -355,6 +402,16 @@ static int op_commit(Stack *s)
         args = TEXTS("job-id", GUEST_MERGE_JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"),
                      "base-node", find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
         return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
+}
+
+static int op_carry(Stack *s)
+{
+        AUTO_JSON *args = json_object_new_object();
+        json_object *actions = json_ensure(args, "actions", json_object_new_array);
+        int r = read_disk(s);
+
+        r = r ?: add_bitmaps(s, actions, find_layer(s, "top"), find_layer(s, "base"), false);
+        return r ?: execute(s, "transaction", TAKE(args), NULL);
 }
 
 static bool is_ours(const Stack *s, const char *path)
@@ -472,9 +529,9 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 int (*run)(Stack *s);
 
         } ops[] = {
-                { "check", op_check }, { "show", op_show },           { "pin", op_pin },
-                { "push", op_push },   { "commit", op_commit },       { "tidy", op_tidy },
-                { "flush", op_flush }, { "flush-all", op_flush_all }, { "resize", op_resize },
+                { "check", op_check },   { "show", op_show },   { "pin", op_pin },     { "push", op_push },
+                { "commit", op_commit }, { "tidy", op_tidy },   { "flush", op_flush }, { "flush-all", op_flush_all },
+                { "resize", op_resize }, { "carry", op_carry },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

@@ -6,11 +6,12 @@
  * {path: link} for the images of its volume (wire/image/layer-link.h).
  *
  *   check     fails if the guest would not survive a change, or not start again after it
- *   show      → {"layers": their paths, top down}
+ *   show      → {"layers": their paths, top down; "written": how far QEMU has written in the first}
  *   pin       the paused guest opens the images by their links. The header of "above"? must name "backing".
  *             With "links" reversed, it returns to the paths
  *   push      "disks": [{"disk", "path"}] get these overlays, all at one instant or none
  *   commit    begins to merge "top" into "base" at "speed". Unless it is the highest, the header above gets "backing"
+ *   carry     copies the dirty bitmaps of "top" to "base", before the pivot; only in storaged-guest
  *   resize    gives the disk the "size"
  *   thin-copy makes the target of the disk's copy detect zeroes; only in storaged-libvirt
  *   tidy      cancels the commit, and closes what the guest no longer uses

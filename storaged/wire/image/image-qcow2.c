@@ -15,6 +15,7 @@
 #define QCOW2_INCOMPAT_DATA_FILE (1u << 2)
 #define QCOW2_INCOMPAT_EXTENDED_L2 (1u << 4)
 #define QCOW2_COPIED (UINT64_C(1) << 63) /* in a table's entry: nothing else refers to that cluster */
+#define QCOW2_ZERO UINT64_C(1)
 #define QCOW2_INCOMPAT_KNOWN 0x1fu
 #define QCOW2_EXT_BITMAPS 0x23852875u
 #define QCOW2_EXT_DATA_FILE 0x44415441u
@@ -472,5 +473,60 @@ int image_qcow2_changes(ImageReadFn read, void *userdata, const char *from, cons
                         r = compare_tables(&c, tables, i * span);
         }
         fn(fn_userdata, common, UINT64_MAX);
+        return r;
+}
+
+/* --- what a merge needs */
+
+static int open_tables(Comparison *c)
+{
+        uint8_t h[80];
+        ImageInfo info;
+        int r = read_all(c->read, c->userdata, h, sizeof(h), 0) ?: image_qcow2_read(c->read, c->userdata, &info);
+
+        if (r != 0 || be32(h + 20) < 9 || be32(h + 20) > 21)
+                return r ?: -EBADMSG;
+        c->states[0] = (ImageSnapshot) { .l1_offset = info.l1_offset, .l1_bytes = info.l1_bytes };
+        c->cluster = UINT64_C(1) << be32(h + 20);
+        c->entry = be32(h + 4) > 2 && (be64(h + 72) & QCOW2_INCOMPAT_EXTENDED_L2) ? 16 : 8;
+        return 0;
+}
+
+/* Adds the clusters that have data in the first table, and can't be written in place in the second. */
+static int count_lacking(const Comparison c[static 2], const uint64_t tables[static 2], uint64_t *sum)
+{
+        uint8_t parts[2][IMAGE_COUNTS_READ] = { 0 };
+        size_t n = (size_t) MIN(c->cluster, sizeof(parts[0]));
+        int r = 0;
+
+        *sum += tables[1] == 0;
+        for (uint64_t at = 0; r == 0 && at < c->cluster; at += n) {
+                for (size_t i = 0; r == 0 && i < 2 && tables[i]; i++)
+                        r = read_all(c[i].read, c[i].userdata, parts[i], n, tables[i] + at);
+                for (size_t i = 0; i < n; i += c->entry)
+                        *sum += (be64(parts[0] + i) & ~QCOW2_ZERO) && !(be64(parts[1] + i) & QCOW2_COPIED);
+        }
+        return r;
+}
+
+int image_qcow2_lacking(ImageReadFn read, void *from, void *to, uint64_t *ret)
+{
+        Comparison c[2] = { { read, from }, { read, to } };
+        uint64_t sum = 0;
+        int r = open_tables(&c[0]) ?: open_tables(&c[1]);
+
+        if (r != 0 || c[0].cluster != c[1].cluster || c[0].entry != c[1].entry)
+                return r ?: -EOPNOTSUPP;
+        for (uint64_t i = 0; r == 0 && i < c[0].states->l1_bytes / 8; i++) {
+                uint64_t tables[2] = { 0 };
+
+                r = find_table(&c[0], c[0].states, i, &tables[0]);
+                if (r == 0 && tables[0] && i < c[1].states->l1_bytes / 8)
+                        r = find_table(&c[1], c[1].states, i, &tables[1]);
+                if (r == 0 && tables[0])
+                        r = count_lacking(c, tables, &sum);
+        }
+        if (r == 0) /* with their reference counts */
+                *ret = sum * c->cluster + roundup(2 * sum, c->cluster);
         return r;
 }

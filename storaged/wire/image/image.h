@@ -73,6 +73,8 @@ int image_probe(ImageReadFn read, void *userdata, ImageInfo *ret);
  * estimate while somebody writes. -EOPNOTSUPP: the counts don't have the usual 16 bits.
  */
 int image_qcow2_used(ImageReadFn read, void *userdata, uint64_t length, uint64_t *ret);
+/* By how much image `to` can grow if it gets the data of `from`. -EOPNOTSUPP: their clusters differ. */
+int image_qcow2_lacking(ImageReadFn read, void *from, void *to, uint64_t *ret);
 
 /*
  * Passes each range to `fn` in which the snapshot `to` (NULL: the present state) may differ from the snapshot `from`.

@@ -164,6 +164,35 @@ class Stopped(RoomCase):
         self.sh(f"pvesm snapshot remove {self.thin} first")
         self.io(self.thin, "read -P 1 0 16M", "read -P 2 16M 10M")
 
+    def test_a_snapshot_that_was_rewritten_is_removed_without_a_free_extent(self):
+        for mib in 7, 15:  # only the snapshot has room for both; only the disk has
+            self.sh(f"pvesm alloc ibm {self.vmid} '' 1G")
+            self.io(self.thin, f"write -P 1 0 {23 if mib == 7 else 11}M")
+            self.sh(f"pvesm snapshot add {self.thin} first")
+            self.io(self.thin, f"write -P 2 0 {mib}M")
+            self.sh(f"lvcreate -qy -an -Zn -n rest -l 100%FREE ibm; trap 'lvremove -qy ibm/rest' EXIT; pvesm snapshot remove {self.thin} first")
+            self.io(self.thin, f"read -P 2 0 {mib}M", f"read -P {int(mib == 7)} {mib}M 16M")
+            self.sh(f"pvesm free {self.thin}")
+
+    def test_a_paused_guest_gets_the_space_of_another_branch(self):
+        self.sh(f"V={self.thin}; pvesm alloc ibm {self.vmid} '' 1G; pvesm snapshot add $V first")
+        self.io(self.thin, "write 0 14M")
+        self.sh(f"V={self.thin}; pvesm snapshot add $V leaf; pvesm snapshot rollback $V first; pvesm activate $V;"
+                " lvcreate -qy -an -Zn -n rest -l 100%FREE ibm")
+        self.addCleanup(self.sh, "lvremove -qy ibm/rest")
+        guest = Filler(self, self.thin, 18, burst=8)
+        self.addCleanup(guest.end, 1)
+        guest.start(1)
+        guest.wait_state("io-error")
+        self.sh(f"pvesm snapshot remove {self.thin} leaf")
+        guest.finish()
+
+    def test_a_disk_whose_configuration_reports_errors_stays_raw(self):
+        volume, conf = self.raw(1), f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf"
+        self.sh(f"mkdir -p $(dirname {conf}); echo 'scsi0: {volume},werror=report' > {conf}")
+        self.addCleanup(self.sh, f"rm {conf}")
+        self.refused(1, f"pvesm move {volume} ibm", "werror")
+
     def test_a_group_that_fills_up_keeps_nothing_of_the_copy(self):
         volume = self.raw(100)
         self.leave_free(80)
@@ -358,7 +387,11 @@ class Proxmox(RoomCase):
         self.sh(": > /run/job")
         guest.wait_state("paused")
         self.assertGreater(self.mib(self.thin), 512)
-        self.restart(1)
+        self.restart(1, "lvm.thin.fit=stop")
+        worker = self.sh("until pgrep --parent $(cat /run/storaged.pid) --runstates T; do sleep 1; done")
+        self.assertEqual(guest.state(), "running")  # before LVM is asked to reduce the volume
+        self.assertGreater(self.mib(self.thin), 512)
+        self.sh(f"kill -CONT {worker}")
         self.wait_returned()
         self.assertLess(self.mib(self.thin), 256)
         guest.finish()

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "core/snapshot/layers.h"
+#include "core/snapshot/merge-pace.h"
 
 /* Paths are small letters, links are capitals. */
 static Layer stored[] = { { "current", "t", "T" }, { "new", "n", "N" }, { "old", "o", "O" } };
@@ -60,11 +61,30 @@ static void a_child_is_merged_once_the_guest_has_closed_it(void **state)
         }
 }
 
+static void a_merge_hurries_only_across_what_it_does_not_read(void **state)
+{
+        const uint64_t rate = 50 << 20, half_second = 500000;
+        MergePace p = { 0 };
+        uint64_t speed = 0;
+
+        (void) state;
+        for (int i = 0; i < 100; i++)
+                assert_int_equal(merge_pace_next(&p, rate, rate / 2, half_second), rate);
+        for (int i = 0; i < 10; i++)
+                speed = merge_pace_next(&p, rate, 0, half_second);
+        assert_int_equal(speed, 64 * rate);
+        assert_int_equal(merge_pace_next(&p, rate, 10 * rate, half_second), rate);
+        for (int i = 0; i < 16; i++) /* until it has paid for that */
+                assert_int_equal(merge_pace_next(&p, rate, 0, half_second), rate);
+        assert_int_equal(merge_pace_next(&p, 0, rate, half_second), 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_top_counts_as_unused_only_by_links),
                 cmocka_unit_test(a_child_is_merged_once_the_guest_has_closed_it),
+                cmocka_unit_test(a_merge_hurries_only_across_what_it_does_not_read),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

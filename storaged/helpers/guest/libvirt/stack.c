@@ -132,7 +132,11 @@ static int op_show(Stack *s)
 {
         json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
         int r = paths ? read_disk(s) : -ENOMEM;
+        virDomainBlockInfo info;
 
+        if (r >= 0)
+                r = json_add_uint(*s->ret, "written",
+                                  virDomainGetBlockInfo(s->domain, s->disk, &info, 0) < 0 ? 0 : info.allocation);
         LAYER_EACH (layer, s->top)
                 r = r ?: json_push(paths, json_object_new_string(place_skip_detour(get_path(layer))));
         return r;
@@ -164,14 +168,23 @@ static int add_settings(const xmlNode *disk, json_object *node)
         return r ?: json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX);
 }
 
-/* For a <backingStore> or <mirror> of s->top. Afterwards it detects zeroes, which libvirt has no call for. */
+static const char *get_zero_detection(const xmlNode *disk)
+{
+        const xmlNode *driver = xml_child(disk, "driver");
+        const char *mode = xml_get(driver, "detect_zeroes") ?: "off";
+
+        return str_eq(mode, "unmap") && !str_eq(xml_get(driver, "discard"), "unmap") ? "on" : mode;
+}
+
+/* For s->top, or its <backingStore> or <mirror>. Afterwards it detects zeroes, which libvirt has no call for. */
 static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
 {
         const xmlNode *below = xml_child(layer, "backingStore");
         char name[NODE_SIZE], file[NODE_SIZE], backing[NODE_SIZE];
         AUTO_JSON *args = json_object_new_object();
         AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", name_node(layer, "format", name), "file",
-                                name_node(layer, "storage", file), "detect-zeroes", "on");
+                                name_node(layer, "storage", file), "detect-zeroes",
+                                layer == s->top ? get_zero_detection(layer) : "on");
         int r = xml_child(below, "source") ? json_add_string(node, "backing", name_node(below, "format", backing))
                                            : json_add(node, "backing", NULL);
 
@@ -470,7 +483,10 @@ static int op_pin(Stack *s)
                 r = set_backing(s, above, json_get_string(s->args, "backing"));
         if (r >= 0)
                 r = fault_point("snap.parked") ?: reopen_layers(s);
-        return r ?: unpark(s);
+        r = r ?: unpark(s);
+        if (r >= 0 && !str_eq(get_zero_detection(s->top), "off")) /* libvirt has opened it as a lower layer */
+                (void) reopen_node(s, s->top, false);
+        return r;
 }
 
 /* A backup has begun in the middle of our change. Its job is not ours to cancel. */
