@@ -31,6 +31,7 @@
 #include "core/config/options.h"
 #include "core/config/traits.h"
 #include "core/doctor/problem-checks.h"
+#include "core/guest/checkpoints.h"
 #include "core/guest/export.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/published-domain.h"
@@ -92,6 +93,7 @@
 #include "core/volume/managed.h"
 #include "core/thin/thin.h"
 #include "core/volume/migrate.h"
+#include "core/volume/removal.h"
 #include "core/volume/unleased.h"
 #include "host/worker.h"
 #include "wire/json.h"
@@ -127,6 +129,8 @@ static const Duty *const duties[] = {
         &loan_duty,             /* core/pve/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &snapshot_duty,         /* core/snapshot/settle.c */
+        &checkpoints_duty,      /* core/guest/checkpoints.c */
+        &removal_duty,          /* core/volume/removal.c */
         &rollback_duty,         /* core/snapshot/rollback.c */
         &hook_events_duty,      /* core/hook/event.c */
         &migration_duty,        /* core/migration/migration.c */

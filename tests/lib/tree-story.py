@@ -290,10 +290,9 @@ def kill_at(what, point):
         d.took("cc")
     if what == "rollback":
         d.rolled_back("aa")
-    if "aa" not in rows:
+    if what in ("fork", "top", "middle"):
+        assert "aa" not in rows, "the activation has not waited for the removal"
         d.deleted("aa")
-    if what == "fork":
-        d.parent.update({"bb": rows["bb"].get("parent"), TOP: "aa" if rows["aa"].get("current") else None})
     d.write(1.5, 1, 9)
     d.check()
     if "aa" in rows and "cc" not in rows:

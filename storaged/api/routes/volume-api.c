@@ -228,6 +228,9 @@ static const ParamSpec path_params[] = { VOLUME_PARAM, SNAPSHOT, { 0 } };
 static const ParamSpec template_params[] = { VOLUME_PARAM,  UPDATE_GUEST, IF_UNUSED_PARAM,
                                              RECLAIM_PARAM, SYNC_PARAM,   { 0 } };
 static const ParamSpec snapshot_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED), RECLAIM_PARAM, SYNC_PARAM, { 0 } };
+static const ParamSpec removal_params[] = { VOLUME_PARAM,  SNAPNAME(PARAM_REQUIRED),
+                                            BWLIMIT_PARAM, RECLAIM_PARAM,
+                                            SYNC_PARAM,    { 0 } };
 static const ParamSpec rollback_params[] = { VOLUME_PARAM, SNAPNAME(PARAM_REQUIRED),
                                              UPDATE_SIZE,  RECLAIM_PARAM,
                                              SYNC_PARAM,   { 0 } };
@@ -390,7 +393,7 @@ const Route volume_routes[] = {
             volume_handle),
         ROW("GET", "/snapshot", volume_params, VOLUME_LIST_SNAPSHOTS, READ, "Snapshots of the volume.", volume_handle),
         ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle_live),
-        ROW("DELETE", "/snapshot", snapshot_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
+        ROW("DELETE", "/snapshot", removal_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
             volume_handle_live),
         ROW("POST", "/rollback", rollback_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
             volume_handle),

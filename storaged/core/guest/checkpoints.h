@@ -4,7 +4,9 @@
  * A rollback, a conversion or a crash ends the dirty bitmaps of a disk. libvirt keeps the checkpoints that name them,
  * and can't delete those, so that even the next full backup fails. Only a running guest shows which they are.
  */
-#include "core/core.h"
+#include "core/job/duty.h"
 
 /* Deletes such checkpoints of this libvirt guest, in the background. */
 void checkpoints_prune_soon(Core *c, const char *name);
+/* Does so again when the checkpoints of a running guest change. */
+extern const Duty checkpoints_duty;

@@ -494,6 +494,9 @@ static bool is_concerned(const VolumeJob *request)
         /* A move has asked the in-use check for its source, and its target is its own. */
         if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
                 return false;
+        /* libvirt does not answer while its hook waits for this. The kernel knows who has a logical volume open. */
+        if (request->is_repeated && storage_get_volume_group(s))
+                return false;
         if (volume_op_has(request->op, OP_READS))
                 return may_have_chain(request) && !json_get(args, "snapshot");
         if (is_upload(request))

@@ -34,6 +34,7 @@ enum record_kind {
         RECORD_DOMAIN,
         RECORD_RUNNING,
         RECORD_SNAPSHOT,
+        RECORD_REMOVAL,
         RECORD_MOVE,
         RECORD_MARK,
         RECORD_LOCAL_MARK,

@@ -81,7 +81,6 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
                 return error_set(err, -EBADMSG, "it has no disks");
         if (guest_from_json(c->process, &c->guest) < 0)
                 return error_oom(err);
-        c->is_inherited = true;
         c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;

@@ -21,6 +21,8 @@ typedef struct ChangeDisk {
         /* Not in the journal: */
         Layers layers;
         VolumeHold *hold;
+        bool is_deactivated; /* for a rollback */
+        int64_t ctime;       /* before it; or 0 */
 } ChangeDisk;
 
 typedef struct Change {
@@ -36,7 +38,6 @@ typedef struct Change {
         Guest guest;
         GuestControl control;
         bool is_cut_short; /* the guest has ended, or has lost a disk */
-        bool is_inherited; /* from an earlier storaged */
         ClusterLock *lock; /* of the volume, for the next call to it; or NULL */
 } Change;
 
@@ -89,8 +90,8 @@ int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 /* --- resize.c: enlarges the one disk of `c` */
 int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err);
 
-/* --- rollback.c: before the first disk is rolled back. */
-int rollback_mark(Job *j, const Change *c, struct storaged_error *err);
+/* --- rollback.c: for disks that are held, and have passed their checks */
+int rollback_run(Job *j, Change *c, struct storaged_error *err);
 
 /* --- settle.c */
 /* Frees the layers that were replaced, and the spare room of that snapshot. A failure is only logged. */

@@ -135,37 +135,9 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
 
 /* --- in the background */
 
-static void on_restarted(void *userdata, const Reply *reply, const struct storaged_error *err)
+static int retry(Job *j, void *change, struct storaged_error *err)
 {
-        (void) userdata, (void) reply;
-        if (err)
-                log_warning("can't continue the removal of a snapshot: %s", err->text);
-}
-
-/* A restart of storaged has interrupted it. */
-static void restart_removal(Job *j, Change *c)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        SnapshotRequest request = { SNAPSHOT_REMOVE, .name = c->name, .user = c->user, .bwlimit = c->bwlimit };
-        ChangeDisk *d = c->disks.items;
-        AUTO(freep) char *volid = NULL;
-
-        if (change_read_layers(j, c, d, &ignored) < 0 || !layers_find(&d->layers, c->name) ||
-            str_printf(&volid, "%s:%s", d->storage, d->volname) < 0)
-                return;
-        request.volid = volid;
-        d->hold = hold_free(d->hold);
-        snapshot_start(job_get_core(j), &request, on_restarted, NULL);
-}
-
-static int retry(Job *j, void *data, struct storaged_error *err)
-{
-        Change *c = data;
-        int r = settle_change(j, c, err);
-
-        if (r >= 0 && c->is_inherited && c->action == SNAPSHOT_REMOVE && !c->is_cut_short)
-                restart_removal(j, c);
-        return r;
+        return settle_change(j, change, err);
 }
 
 static void release(void *change)

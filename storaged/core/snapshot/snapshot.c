@@ -4,6 +4,8 @@
 
 #include "core/guest/guest.h"
 #include "core/guest/inventory.h"
+#include "core/volume/removal.h"
+#include "host/guest-process.h"
 #include "wire/volname.h"
 
 typedef struct Command {
@@ -100,6 +102,8 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
 
         if (!n->volid)
                 return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
+        if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
+                return "is an overlay: wait for the end of the backup, or merge it";
         if (is_new && c->found->is_running && !is_live(j, n))
                 return "is not an attached qcow2 volume on LVM: stop the guest, or move the disk";
         if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
@@ -257,13 +261,7 @@ static int roll_back(Job *j, Command *c, struct storaged_error *err)
         if (r < 0)
                 return r;
         job_undo(j);
-        if (c->needs.n > 1)
-                r = rollback_mark(j, c->change, err);
-        for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
-                r = call_disk(j, c, i, VOLUME_ROLLBACK, err);
-        if (r < 0 && c->needs.n > 1)
-                job_log(j, "WARN: not all disks are rolled back: repeat the rollback before you start the guest");
-        return r;
+        return c->needs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
 }
 
 /* The hold keeps the guest from starting between two disks. */
@@ -303,20 +301,41 @@ static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error 
         return r ?: live_run(j, TAKE(one), limit, err);
 }
 
+/* A second command is refused first: it would overwrite the notes of the one that is at work. */
+static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
+
+        if (r >= 0 && c->needs.n > 1)
+                r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (n, &c->needs)
+                if (is_on_disk(c, *n))
+                        job_removal_note(j, &(Removal) { (*n)->volid, c->name, c->user, c->request.bwlimit,
+                                                         .is_live = is_live(j, *n) });
+        CHANGE_EACH_DISK (d, c->change)
+                d->hold = hold_free(d->hold);
+        for (size_t i = 0; i < c->needs.n; i++) {
+                if (!is_on_disk(c, c->needs.items[i]))
+                        continue;
+                r = r ?: remove_from_disk(j, c, i, err);
+                if (r < 0)
+                        job_undo(j);
+                job_removal_end(j, c->needs.items[i]->volid,
+                                r < 0 && c->found->is_running && guest_process_has_ended(c->change->process, 0) ? -ESRCH
+                                                                                                                : r);
+        }
+        return r;
+}
+
 static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = 0;
-
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD)
                 return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
-        if (c->needs.n > 1)
-                r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
-        for (size_t i = 0; r >= 0 && i < c->needs.n; i++)
-                if (is_on_disk(c, c->needs.items[i]))
-                        r = remove_from_disk(j, c, i, err);
-        return r;
+        return remove_from_all(j, c, err);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)

@@ -13,7 +13,11 @@
 #include "core/config/traits.h"
 #include "core/job/task.h"
 #include "core/storage/twins.h"
+#include "core/volume/removal.h"
 #include "core/volume/unleased.h"
+
+#define ROLLBACK_WAIT_USEC (60 * USEC_PER_SEC)
+#define POLL_USEC (500 * USEC_PER_MSEC)
 
 static bool has_files(const VolumeJob *v)
 {
@@ -74,6 +78,35 @@ static void describe_access(VolumeJob *v)
         a->is_new_guest = json_get(v->args, "reclaim");
 }
 
+bool volume_job_meets_removal(const VolumeJob *v)
+{
+        return v->op == &volume_ops[VOLUME_ACTIVATE] && !v->lock && removal_is_interrupted(v->core, v->volid);
+}
+
+int volume_job_finish_removal(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        job_removal_finish(j, ((const VolumeJob *) request)->volid);
+        return job_check_stop(j, err);
+}
+
+/* After a reboot, a guest's start may come before the end of its interrupted rollback. */
+static int await_rollback(Job *j, VolumeJob *v, struct storaged_error *err)
+{
+        uint64_t end = now_usec() + ROLLBACK_WAIT_USEC;
+        int r = 0;
+
+        while (r >= 0 && v->records->mark.resumable_since > 0 && str_eq(v->records->mark.node, v->core->node) &&
+               v->records->mark.resumable_since <= v->core->start_usec / USEC_PER_SEC && now_usec() < end) {
+                v->lock = cluster_lock_release(v->lock);
+                free(TAKE(v->records));
+                r = job_sleep(j, POLL_USEC, err);
+                r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
+                r = r ?: job_read_records(j, v->volid, &v->records, err);
+        }
+        return r;
+}
+
 int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
@@ -89,6 +122,8 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
         if (r < 0 || !has_volume)
                 return r;
         r = job_read_records(j, v->volid, &v->records, err);
+        if (r >= 0 && get_intent(v) == TO_RUN)
+                r = await_rollback(j, v, err);
         describe_access(v);
         /* An activation decides after the in-use check, whose refusals name the guest. */
         return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
@@ -106,6 +141,17 @@ int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err)
 }
 
 /* --- changes */
+
+/* Proxmox VE keeps its guest locked, and repeats the removal itself. A move removes what it has left. */
+static void note_removal(Job *j, VolumeJob *v)
+{
+        v->merge.is_noted = v->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] && str_ends_with(v->volname, ".qcow2") &&
+                            !v->is_repeated && !v->access.is_move && !json_get(v->args, "reclaim");
+        if (v->merge.is_noted)
+                job_removal_note(j, &(Removal) { v->volid, (char *) json_get_string(v->args, "snapshot"), v->user,
+                                                 v->limit ? (int64_t) (limit_get_rate(v->limit) / 1024) : LIMIT_UNSET,
+                                                 .is_borrowed = v->merge.is_borrowed });
+}
 
 /* A merge keeps its lock unless it has the lease. Thin disks can't wait for hours to grow, so there it takes one. */
 static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
@@ -135,11 +181,15 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
                 r = volume_job_void_holds(j, v, err);
         if (r >= 0 && volume_op_has(v->op, OP_MERGES))
                 r = prepare_merge(j, v, err);
+        if (r >= 0)
+                note_removal(j, v);
         if (r < 0 || (volume_op_has(v->op, OP_LOCKED) && !v->merge.is_leased))
                 return r;
         if (hold_new(v->core, v->volid, HOLD_REWRITE, v->op->name, &v->hold) < 0)
                 return error_oom(err);
         r = job_hold_publish(j, v->hold, v->lock, err);
+        if (r < 0 && v->merge.is_noted)
+                job_removal_end(j, v->volid, r);
         if (!volume_op_has(v->op, OP_LOCKED))
                 v->lock = cluster_lock_release(v->lock);
         return r;
@@ -166,6 +216,8 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
 
         (void) ret;
         v->hold = hold_free(v->hold);
+        if (v->merge.is_noted)
+                job_removal_end(j, v->volid, v->failure.code);
         if (!v->lock) /* a worker that died while it merged has left the volume active */
                 return r;
         /* The lock and the lease have vouched for the change, whatever became of its hold. */

@@ -148,6 +148,7 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
         if (id->is_apart || v->mark.state != MARK_NONE || (id->is_removed && m.identity == 0))
                 return 0;
         v->mark.state = m.state;
+        v->mark.resumable_since = m.last ? m.since : 0;
         v->mark.ctime = id->is_removed ? m.identity : 0;
         v->is_moving = m.state != MARK_MOVED && m.state != MARK_ROLLING_BACK;
         SET_TEXT(v->mark.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);

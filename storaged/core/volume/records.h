@@ -22,7 +22,8 @@ typedef struct VolumeRecords {
         struct {
                 enum mark_state state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
-                int64_t ctime; /* that the volume must have for the mark to count; 0: any */
+                int64_t ctime;            /* that the volume must have for the mark to count; 0: any */
+                uint64_t resumable_since; /* of a rollback that is finished after a crash; else 0 */
         } mark;
         Holds holds;
         struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */

@@ -65,6 +65,7 @@ typedef struct Task Task;
 typedef struct Merge {
         bool is_leased;   /* this node alone held the lease when the job began */
         bool is_borrowed; /* the job has taken the lease for itself */
+        bool is_noted;    /* as a Removal */
         Relock *relock;
 } Merge;
 
@@ -74,7 +75,7 @@ struct VolumeJob {
         char *storage, *volname, *user; /* volname "" where there is none */
         json_object *args;
         char *volid;
-        bool is_sync;
+        bool is_sync, is_repeated;
         bool is_patient;    /* it waits through a stall of its storage */
         bool is_disk;       /* guests write to it */
         bool is_lease_only; /* it has only a lease: volname_parse_leased() */
@@ -127,6 +128,9 @@ void volume_copy_begin(VolumeJob *request);
 
 /* --- admission.c */
 
+/* An activation first finishes the removal of a snapshot that a crash has interrupted. */
+bool volume_job_meets_removal(const VolumeJob *v);
+volume_step_fn volume_job_finish_removal;
 /* Takes the lock, reads the records, and decides. */
 volume_step_fn volume_job_admit;
 /* With OP_WRITES: after the in-use check, and after the worker. */

@@ -170,7 +170,8 @@ static void on_done(void *userdata, const char *body, size_t len, const struct s
 
         j->oneshot = NULL;
         volume_merge_end(j);
-        if (!j->hold && (err || !(volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK]))) {
+        if (!j->hold && !j->merge.is_noted &&
+            (err || !(volume_op_has(j->op, OP_ENDS_VOLUME) || j->op == &volume_ops[VOLUME_ROLLBACK]))) {
                 job_answered(j, body, len, err);
                 return;
         }
@@ -422,7 +423,9 @@ static void job_start(VolumeJob *j)
                            .user = j->user,
                            .requested = json_get_int(j->args, "bwlimit", LIMIT_UNSET) };
 
-        if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
+        if (volume_job_meets_removal(j)) {
+                volume_job_step(j, volume_job_finish_removal, job_prepare_patiently);
+        } else if (!volume_op_has(j->op, OP_LIMITED) || (!j->task && spec.requested == LIMIT_UNSET)) {
                 job_prepare_patiently(j);
         } else if (limit_new(j->core, j->task, &spec, on_limit_known, j, &j->limit) < 0) {
                 (void) error_set(&err, -ENOMEM, "out of memory");
@@ -721,6 +724,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
                 .core = c, .op = &volume_ops[call->op], .is_sync = call->is_sync, .fn = fn, .userdata = userdata
         };
         j->is_patient = is_patient(call);
+        j->is_repeated = call->is_repeated;
         j->access.has_hold = call->has_hold;
         j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;

@@ -55,6 +55,7 @@ typedef struct VolumeCall {
         bool is_part;        /* of a larger task: it gets no task of its own */
         bool is_move;        /* by a move, so marks do not apply */
         bool has_hold;       /* by the caller of volume_hold_snapshots() */
+        bool is_repeated;    /* after a crash */
         bool is_patient;     /* a question waits through a stall, as starts and changes always do */
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
         int *stream_fd;      /* for the worker, or NULL; set to -EBADF if it was taken */

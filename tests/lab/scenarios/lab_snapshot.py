@@ -12,6 +12,10 @@ from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
 from labthin import PATIENCE
 
 
+class Sparse(Domain):
+    DRIVER = "discard='unmap' detect_zeroes='unmap'"
+
+
 class Live(SnapshotCase):
     def in_any_order(self, guest):
         counts = {}
@@ -73,6 +77,31 @@ class Live(SnapshotCase):
             self.assertIn(f"<max_size unit='bytes'>{65 << 20}<", guest.virsh("dumpxml").split("<backingStore")[0])
             guest.writes_on()
 
+    def test_a_merged_top_of_libvirt_returns_its_room_and_still_detects_zeroes(self):
+        guest = self.guest(Sparse)
+        for action in "add", "remove":
+            self.snapshot(guest, action, "s1")
+        self.assertIn('"detect_zeroes":"unmap"', guest.virsh("qemu-monitor-command", "query-block"))
+        self.assertLess(self.lv_sizes()[guest.volume[4:]], (2 * self.STEP + 8 + guest.written() // 8) << 20)
+        self.stop_and_check(guest)
+
+    def test_the_bitmaps_of_plain_qemu_follow_the_disk_and_end_with_a_crash(self):
+        guest = self.guest(Drive)
+
+        def dirty():
+            return [bitmap["count"] for drive in guest.qmp("query-block") for bitmap in drive["inserted"].get("dirty-bitmaps", [])]
+        guest.qmp("stop")
+        guest.qmp("block-dirty-bitmap-add", node="virtio0", name="nightly", persistent=True)
+        for mib, action in enumerate(("add", "remove"), 1):
+            guest.qmp("human-monitor-command", **{"command-line": f'qemu-io virtio0 "write -q {1010 + mib}M 1M"'})
+            self.snapshot(guest, action, "s1")
+            self.assertEqual(dirty(), [mib << 20])
+        guest.end()
+        guest.start(1)
+        guest.kill()
+        guest.start(1)
+        self.assertEqual(dirty(), [])
+
     def test_the_guest_runs_while_lvm_replaces_its_merged_top(self):
         guest = self.guest(Drive)
         self.snapshot(guest, "add", "s1")
@@ -89,7 +118,8 @@ class Live(SnapshotCase):
         self.run_on(1, f"qemu-io -r -c 'read -P 2 1010M 1M' {guest.disk}")
         self.restart_storaged()
         self.wait_settled()
-        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1; pvesm activate {guest.volume}; qemu-io -r -c 'read -P 2 1010M 1M' {guest.disk}")
+        self.run_on(1, f"pvesm activate {guest.volume}; qemu-io -r -c 'read -P 2 1010M 1M' {guest.disk}")
+        self.assertEqual(self.chain(guest), [])
         self.assertGreaterEqual(guest.count(), written)
 
     def test_qemu_that_is_not_root_needs_access_to_the_devices(self):

@@ -50,9 +50,12 @@ class Cluster(SnapshotCase):
             self.assertGreaterEqual(guest.count(), written, point)
             guest.start(1)
             self.tell("after", f"power cut at {point}: node 1 has all {written} numbers")
-            self.doCleanups()
             self.fault("boot", 3)
             wait_until(lambda: self.on(3, "pvesm list ibm", timeout=PATIENCE)[0] == 0, "node 3 has the storage again", PATIENCE, 1)
+            if point in MERGING:
+                wait_until(lambda guest=guest: len(self.layers(guest)) == 1, "node 1 finishes the removal", PATIENCE, 2)
+                self.wait_settled()
+            self.doCleanups()
 
 
 if __name__ == "__main__":

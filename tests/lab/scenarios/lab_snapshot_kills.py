@@ -61,6 +61,8 @@ class Kills(SnapshotCase):
             self.wait_settled()
             self.run_on(1, f"pvesm activate {guest.volume}")
             self.assertGreaterEqual(guest.count(), written, point)
+            if point in MERGING:
+                self.assertEqual(self.names(guest), [], point)
             guest.start(1)
             self.doCleanups()
 

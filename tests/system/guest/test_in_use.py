@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 import unittest
+import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import ClusterTest, cluster_is_possible
 from hangfs import CaselessFs
@@ -74,13 +75,44 @@ class Rollback(DaemonTest):
         self.d.pvesm("snapshot", "add", self.volids[1], "later")
         self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
 
-    def test_a_guest_does_not_start_after_half_a_rollback(self):
-        command = ("guest", "snapshot", "rollback", "100", "before")
-        self.prepare("--snapshot-as-volume-chain", "1", "--shared", "1")
+    def crash(self, point, *command):
         self.d.stop()
-        self.start_daemon(env={"STORAGED_FAULTS": "dir.rollback.created=kill"})
+        self.start_daemon(env={"STORAGED_FAULTS": f"dir.{point}=kill"})
         self.assertNotEqual(self.d.pvesm(*command, check=False).rc, 0)
         self.d.stop()
+
+    def test_a_start_waits_for_the_end_of_an_interrupted_rollback(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        self.crash("rollback.created", "guest", "snapshot", "rollback", "100", "before")
+        self.start_daemon()
+        self.d.pvesm("activate", self.volids[1])
+        self.on_both("-r", "-c", "read -P 0 0 64k")
+
+    def test_a_start_waits_for_the_end_of_an_interrupted_merge(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        self.crash("delete-snapshot.merged", "guest", "snapshot", "remove", "100", "before")
+        self.start_daemon()
+        self.d.pvesm("activate", self.volids[1])
+        self.assertEqual(os.listdir(os.path.dirname(self.paths[1])), [os.path.basename(self.paths[1])])
+        self.on_both("-r", "-c", "read -P 7 0 64k")
+
+    def test_an_interrupted_removal_spares_a_newer_snapshot_of_that_name(self):
+        self.prepare()
+        self.d.stop()
+        folder = self.d.root + "/var/lib/storaged/removals"
+        os.makedirs(folder)
+        for volid, since in zip(self.volids, (1, 1 << 40)):
+            with open(f"{folder}/{urllib.parse.quote(volid, safe='')}.json", "w", encoding="ascii") as f:
+                json.dump({"volume": volid, "snapshot": "before", "since": since}, f)
+        self.start_daemon()
+        wait_until(lambda: not os.listdir(folder), "both records are settled")
+        self.assertEqual(["before" in self.d.pvesm("snapshot", "list", volid).out for volid in self.volids], [True, False])
+
+    def test_a_guest_that_has_written_after_half_a_rollback_is_left_to_the_administrator(self):
+        command = ("guest", "snapshot", "rollback", "100", "before")
+        self.prepare("--snapshot-as-volume-chain", "1", "--shared", "1")
+        self.crash("rollback.created", *command)
+        self.on_both("-c", "write -P 8 0 64k")
         self.start_daemon()
         self.cli_refused(self.d.pvesm("activate", self.volids[1], check=False), 255, "has not finished")
         self.assertIn(f"pvesm snapshot rollback {self.volids[1]} before", self.d.pvesm("work", "list").out)

@@ -4,6 +4,7 @@
 #include <libvirt/virterror.h>
 
 #include "base/macro.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virDomainCheckpoint *, virDomainCheckpointFree)
@@ -110,19 +111,50 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
         return delete_by_disks(domain, doc, err) ?: 1;
 }
 
-int checkpoints_prune(virDomain *domain, json_object *o, struct storaged_error *err)
+/* A failover may have lost the newest checkpoints. Their bitmaps would block those names. */
+static void drop_broken_bitmaps(virDomain *domain)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *nodes = NULL;
+
+        (void) domain_list_nodes(domain, &nodes, &ignored);
+        JSON_EACH (node, nodes)
+                JSON_EACH (bitmap, json_get(node, "dirty-bitmaps"))
+                        if (json_get_bool(bitmap, "inconsistent", false))
+                                (void) domain_run_qmp(domain, "block-dirty-bitmap-remove",
+                                                      TEXTS("node", json_get_string(node, "node-name"), "name",
+                                                            json_get_string(bitmap, "name")),
+                                                      NULL, &ignored);
+}
+
+static bool is_occupied(virDomain *domain)
+{
+        virDomainJobInfo job = { 0 };
+        int state = VIR_DOMAIN_NOSTATE;
+
+        (void) virDomainGetState(domain, &state, NULL, 0);
+        return state == VIR_DOMAIN_PAUSED || (state == VIR_DOMAIN_RUNNING && virDomainGetJobInfo(domain, &job) >= 0 &&
+                                              job.type != VIR_DOMAIN_JOB_NONE);
+}
+
+int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct storaged_error *err)
 {
         AUTO(freep) virDomainCheckpoint **all = NULL;
-        int n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL), n_deleted = 0;
-        int r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
+        int n, n_deleted = 0, r;
 
+        if (is_occupied(domain))
+                return json_add_bool01(o, "later", true);
+        n = virDomainListAllCheckpoints(domain, &all, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
+        r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
 
-                if (r >= 0)
+                if (r > 0 || (r == 0 && (i == 0 || !is_quick)))
                         r = prune_one(domain, checkpoint, err);
                 n_deleted += r > 0;
         }
+        if (n_deleted > 0)
+                drop_broken_bitmaps(domain);
         return r < 0 ? r : json_add_int(o, "deleted", n_deleted);
 }
 

@@ -11,9 +11,11 @@
 int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *err);
 /* Replaces libvirt's records with `checkpoints`, which may be NULL. It does not touch the bitmaps. */
 int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err);
-/* Deletes the checkpoints of a running guest that have lost a bitmap, with their other ones. Adds the number "deleted".
+/*
+ * Deletes the checkpoints of a running guest that have lost a bitmap, with their other ones. Adds the number "deleted",
+ * or "later" if it is paused or has a job. `is_quick`: only until one is sound.
  */
-int checkpoints_prune(virDomain *domain, json_object *o, struct storaged_error *err);
+int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct storaged_error *err);
 
 /* Read and replace "snapshots", with the index of the "current" one. */
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);

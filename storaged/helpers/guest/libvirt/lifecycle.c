@@ -192,7 +192,8 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
         if (str_eq(op, "get-checkpoints"))
                 return r < 0 ? r : checkpoints_read(domain, *ret = json_object_new_object(), err);
         if (str_eq(op, "prune-checkpoints"))
-                return r < 0 ? r : checkpoints_prune(domain, *ret = json_object_new_object(), err);
+                return r < 0 ? r
+                             : checkpoints_prune(domain, json_get(args, "quick"), *ret = json_object_new_object(), err);
         if (str_eq(op, "set-checkpoints"))
                 return r < 0 ? r : checkpoints_replace(domain, json_get(args, "checkpoints"), err);
         for (size_t i = 0; i < ELEMENTSOF(actions); i++) {
