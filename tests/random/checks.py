@@ -5,6 +5,7 @@ import os
 import re
 import tempfile
 import time
+from pathlib import Path
 
 import model
 from harness import run, wait_until
@@ -13,6 +14,7 @@ from namespaces import NODES
 from owners import Refused, format_of
 from world import storage_of
 
+CLUSTER = 128 << 10  # of a thin disk
 UNFINISHED = "/etc/pve/priv/lock /etc/pve/priv/storaged/tickets /var/lib/storaged/migrations /var/lib/storaged/moves /var/lib/storaged/snapshots"
 
 
@@ -77,7 +79,31 @@ def no_write_is_lost(w):
         if letter not in guest.volumes:
             raise Violation("still-defined", f"the configuration lacks disk {letter}")
         is_stopped, states = not guest.nodes, disk.watch()
-        image_holds(w, "no-write-lost", f"disk {letter}", w.site.host_path(guest.home, guest.path(letter)), states, is_stopped)
+        path = w.site.host_path(guest.home, guest.path(letter))
+        image_holds(w, "no-write-lost", f"disk {letter}", path, states, is_stopped)
+        if w.site.is_lab:
+            layers_are_thin(w, path)
+
+
+def measure_layers(path):
+    """For the copy of a logical volume and those beside it: name -> (its size, the end of its image, its data)."""
+    reports = {layer: run("qemu-img", "check", "--output=json", str(layer), check=False) for layer in Path(path).parent.glob("*.qcow2")}
+    return {layer.name: (layer.stat().st_size, done.json["image-end-offset"], done.json.get("allocated-clusters", 0) * CLUSTER)
+            for layer, done in reports.items() if done.out}
+
+
+def layers_are_thin(w, path):
+    for name, (size, end, _) in measure_layers(path).items():
+        if size > 1.5 * end + 2 * w.site.step + w.site.extent:
+            raise Violation("stays-thin", f"{name} takes {size >> 20} MiB for an image of {end >> 20} MiB")
+
+
+def space_is_back(w, letter):
+    layers = measure_layers(w.site.host_path(w.guest.home, w.guest.path(letter)))
+    size, _, data = map(sum, zip(*layers.values()))
+    w.tell(f"# disk {letter} takes {size >> 20} MiB for {data >> 20} MiB of data")
+    if len(layers) != 1 + len(w.disks[letter].snapshots) or size > 1.05 * data + w.site.step + 2 * len(layers) * w.site.extent:
+        raise Violation("stays-thin", f"{', '.join(layers)} take {size >> 20} MiB for {data >> 20} MiB of data")
 
 
 def snapshots_are_unchanged(w):

@@ -9,10 +9,14 @@
  */
 #include <stdint.h>
 
-#define LANES 4 /* these two as in model.py */
-#define SLOTS 8192
-#ifndef SPACING
-#define SPACING 1 /* sectors from slot to slot */
+#define SLOTS 8192 /* as in model.py */
+#ifdef SPACING     /* sectors from slot to slot */
+#define LANES 4    /* likewise */
+#else
+#define LANES 32
+#endif
+#ifndef TICKS
+#define TICKS 1 /* of rest after each request */
 #endif
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
@@ -131,14 +135,27 @@ static void attach(Disk *d, unsigned index)
         d->state = FLUSHING; /* so it reports round 0 before it writes */
 }
 
+/* Without SPACING, each write goes to the middle of a cluster of its own, anywhere in a terabyte (test_pauses.py). */
+static uint64_t choose_sector(Disk *d, unsigned lane)
+{
+#ifdef SPACING
+        unsigned slot = lane * (SLOTS / LANES) + ((d->incarnation >> 3 * lane) + d->round) % (SLOTS / LANES);
+
+        return (uint64_t) slot * SPACING;
+#else
+        uint32_t n = (d->incarnation + d->round * LANES + lane) * 0x9e3779b1 % (1 << 23);
+
+        return (uint64_t) ((n ^ n >> 11) * 0x85ebca6b % (1 << 23)) * 256 + 128;
+#endif
+}
+
 static void offer(Disk *d, unsigned lane, unsigned type)
 {
         volatile Request *r = &d->requests[lane];
         uint16_t first = 3 * lane, last = first + 2;
-        unsigned slot = lane * (SLOTS / LANES) + ((d->incarnation >> 3 * lane) + d->round) % (SLOTS / LANES);
 
         r->type = type;
-        r->sector = (uint64_t) slot * SPACING;
+        r->sector = choose_sector(d, lane);
         for (int i = 0; i < 128; i++)
                 r->data[i] = i % 2 ? d->round : d->incarnation;
         d->descriptors[first] = (Descriptor) { (uintptr_t) r, 16, HAS_NEXT, type == REQUEST_WRITE ? first + 1 : last };
@@ -201,6 +218,7 @@ void guest_main(void)
                 }
                 if (in16(POWER_PORT) & 0x100)
                         out16(POWER_PORT + 4, 0x2000); /* power off */
-                __asm__ volatile("sti; hlt");
+                for (int i = 0; i < TICKS; i++)
+                        __asm__ volatile("sti; hlt");
         }
 }

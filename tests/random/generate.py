@@ -9,8 +9,8 @@ import faults
 import operations as ops
 from history import FLAGS, LAYOUTS, OWNERS, History, Step
 from holds import ByTool
-from operations import VERBS
 
+VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight}
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")
 LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup")  # they need no hold
 PASSING = ("restart", "stall")  # faults that end with their step
@@ -43,6 +43,33 @@ def seeded(seed, count, is_lab=False):
     weights = [VERBS[name].weight for name in names]
     steps = [Step("end") if rng.random() < 0.2 else random_step(rng, rng.choices(names, weights)[0]) for _ in range(count * STEPS_FOR_ONE)]
     return world.with_steps(steps)
+
+
+def year(seed, weeks, is_lab):
+    """Ordinary use, in which every step must succeed. Chains of files change only while their guest is stopped."""
+    rng, steps, kept = random.Random(seed), ["start"], []
+
+    def change(*texts):
+        return texts if is_lab else ("stop", *texts, "start")
+
+    for week in range(1, weeks + 1):
+        steps += [f"trim {rng.choice('ab')}"] if is_lab else ["overlay", "commit"]
+        if week % 4 == 1:
+            kept.append(f"name=w{week}")
+            steps += change(f"guest-snapshot {kept[-1]}")
+        if week % 4 == 3 and len(kept) > 2:
+            steps += change(f"guest-merge {kept.pop(rng.choice((0, 0, 1, 2)))}")
+        if week % 4 == 2:
+            steps += ["migrate"]
+        if week % 4 == 0:
+            steps += change(f"resize {rng.choice('ab')}")
+        if week % 13 == 7:
+            steps += ["power-cut", *["take-over"] * (is_lab and week % 52 == 33), "end", "start"]
+        if week % 26 == 10:
+            steps += ["stop", f"guest-rollback {rng.choice(kept) if is_lab else kept[-1]}", "start"]
+        steps += ["increment"]
+    steps += [*change(*(f"guest-merge {name}" for name in kept)), "increment", *["trim a", "trim b", "stop", "reclaim a", "reclaim b"] * is_lab]
+    return History.parse(f"{'qemu qcow2' if is_lab else 'libvirt chain'}: {'; '.join(steps)}")
 
 
 def variants(name, places=()):

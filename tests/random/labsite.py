@@ -26,8 +26,9 @@ METADATA_AREA = 4096
 
 class LabSite:
     is_lab = True
-    spacing, first_rounds = 32, 16  # a guest takes 0.6 MiB of new room a second on each disk
+    spacing, first_rounds = 32, 16  # a guest takes 0.2 MiB of new room a second on each disk
     slowness = 3
+    step, extent = 16 << 20, 4 << 20
     storages, services = tuple(LUNS), ("storaged",)
     scratch = kit = "/share"
 
@@ -45,7 +46,7 @@ class LabSite:
         self.command("up", "--nodes", "3", "--luns", "2", "--size", "4096", "--lock", "dlm", "--storaged")
         with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
             assert libc.setns(network.fileno(), 0) == 0
-        kit.make_firmware(self.lab.share, self.spacing)
+        kit.make_firmware(self.lab.share, self.spacing, ticks=3)  # a faster guest would leave its node no time
         for folder in ("pve", "tests/pve"):
             shutil.copytree(f"{self.build}/../{folder}", f"{self.lab.share}/plugin/{folder}")
         for n in NODES:
@@ -98,7 +99,7 @@ class LabSite:
     # --- storages
 
     def definition(self, storage, storage_id, is_alias=False):
-        return f"lvm {storage_id} --vgname {storage} --shared 1 --thin 1 --thin-step 16"
+        return f"lvm {storage_id} --vgname {storage} --shared 1 --thin 1 --thin-step {self.step >> 20}"
 
     def name_of(self, vmid, file):
         return file

@@ -5,6 +5,7 @@ import functools
 import struct
 
 LANES, SLOTS, SECTOR = 4, 8192, 512
+BLOCK = 128  # slots that fill whole clusters
 UNREPORTED = 8  # rounds that may be on the disk while their reports are still on the way
 ZEROES, GARBAGE = (0, 0), (-1, -1)
 
@@ -22,6 +23,19 @@ class Run:
     incarnation: int
     least: int | None = None
     most: int | None = None
+
+
+@dataclasses.dataclass(frozen=True)
+class Trim:
+    """These slots were discarded while that incarnation was at that round, and far from them."""
+    slots: frozenset
+    incarnation: int
+    round: int
+
+
+def slots_behind(incarnation, number):
+    """For each lane, the first slot of a block that it has passed, and won't reach again for long."""
+    return [slot // BLOCK * BLOCK for slot in slots_of(incarnation, number - 2 * BLOCK)]
 
 
 def slots_of(incarnation, number):
@@ -51,12 +65,15 @@ def writes_of(incarnation, first, last):
 
 
 def mismatch(state, stamps, is_instant=True):
-    """Why a disk with these stamps is not in that state, a list of runs with bounds; None if it is.
+    """Why a disk with these stamps is not in that state, a list of trims and of runs with bounds; None if it is.
 
     At one instant, a round on the disk implies all earlier ones. That is not so for a disk that is read while its guest writes."""
     newest = dict(sorted(stamps))
     expected = dict.fromkeys(range(SLOTS), ZEROES)
     for run in state:
+        if isinstance(run, Trim):
+            expected |= {slot: ZEROES for slot in run.slots if expected[slot][0] != run.incarnation or expected[slot][1] <= run.round}
+            continue
         last = min(newest.get(run.incarnation, 0), run.most)
         complete = max(run.least, last - 1) if is_instant else run.least
         expected |= writes_of(run.incarnation, 1, complete)
@@ -87,7 +104,7 @@ class Disk:
         before, states = dict(self.confirmed), list(self.states)
 
         def bounded(run):
-            if run.least is not None:
+            if isinstance(run, Trim) or run.least is not None:
                 return run
             return Run(run.incarnation, before.get(run.incarnation, 0), self.confirmed.get(run.incarnation, 0) + UNREPORTED)
         return lambda: list(dict.fromkeys(tuple(map(bounded, state)) for state in states + self.states))

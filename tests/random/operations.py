@@ -10,9 +10,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 import checks
+import model
 from holds import ByLimit, ByManager, ByTool
 from owners import Refused, format_of
-from witness import OVERTAKEN
+from witness import LETTERS, OVERTAKEN
 from world import PAUSE, storage_of
 
 VERBS = {}
@@ -28,7 +29,7 @@ class Verb:
     is_atomic: bool = False  # if it fails, nothing has changed
     is_fault: bool = False
     owners: tuple = ("qemu", "libvirt", "pve")
-    weight: float = 1  # in seeded histories; higher if it rarely applies
+    weight: float = 1  # in seeded histories; higher if it rarely applies; 0: only in written ones, and in the year
     routes: tuple = ()  # the ends of those that it reaches
 
     def applies(self, w, step):
@@ -229,7 +230,7 @@ def export(w, step, hold):
 
 @verb(has_disk, unsaved, words=VOLUME, hold=ByTool, points=("lock.",), is_atomic=True, routes=("PUT /resize",))
 def resize(w, step, hold):
-    before = is_alone(w, step) and stopped(w, step) and checks.size_of(w, step.disk)
+    before = (quiet(w, step) if w.site.is_lab else is_alone(w, step) and stopped(w, step)) and checks.size_of(w, step.disk)
     w.sh(w.node_of(step), f"pvesm resize {w.volume_of(step)} +4M")
     checks.has_effect(not before or checks.size_of(w, step.disk) == before + (4 << 20), "the disk has not grown by 4 MiB")
 
@@ -276,6 +277,7 @@ def add_snapshots(w, step, disks, command):
 
 def roll_back(w, step, disks, command):
     ends, mark, is_done = [disk.begin_rollback(step.name) for disk in disks], w.faults_mark(), True
+    w.n_rollbacks += 1
     try:
         w.sh(w.node_of(step), command)
     except Refused:
@@ -327,6 +329,45 @@ def guest_rollback(w, step, hold):
 @verb(all_have_snapshot, words="there name", owners=("qemu", "libvirt"), routes=("DELETE /{snapname}",), **SNAPSHOT)
 def guest_merge(w, step, hold):
     remove_snapshots(w, step, list(w.disks.values()), f"pvesm guest snapshot remove {w.guest.id} {step.name}")
+
+
+# --- the chores of a year
+
+def all_qcow2(w, step):
+    return all(format_of(volume) == "qcow2" for volume in w.guest.volumes.values())
+
+
+@verb(has_disk, running, quiet, all_qcow2, words="disk", owners=("qemu", "pve"), weight=0)
+def trim(w, step, hold):
+    """Discards a sixteenth of the disk, while the guest writes elsewhere."""
+    disk, unit = w.disks[step.disk], model.SECTOR * w.site.spacing
+    incarnation, number = list(disk.confirmed.items())[-1]
+    firsts = model.slots_behind(incarnation, number)
+    for command in [*(f"discard -q {first * unit} {model.BLOCK * unit}" for first in firsts), "flush"]:
+        w.guest.monitor(w.guest.home, f'qemu-io drive-virtio{LETTERS.index(step.disk)} "{command}"')
+    for state in disk.states:
+        state.append(model.Trim(frozenset(first + i for first in firsts for i in range(model.BLOCK)), incarnation, number))
+
+
+@verb(running, quiet, no_overlay, all_qcow2, lambda w, step: not w.has_backup, weight=0)
+def increment(w, step, hold):
+    """Takes a backup, restores it and compares it. Only a rollback, a fault or another volume may call for a full one."""
+    era, watches = (w.n_rollbacks, w.n_faults, w.guest.volumes), {letter: disk.watch() for letter, disk in w.disks.items()}
+    try:
+        if not w.tool.back_up() and era == w.tool.era:
+            raise model.Violation("true-backup", "the tracking of changes has ended without a reason")
+        images = w.tool.restore()
+    except Refused as e:
+        raise model.Violation("true-backup", str(e)) from None
+    w.tool.era = era
+    for letter, path in images.items():
+        checks.image_holds(w, "true-backup", f"the restored disk {letter}", path, watches[letter])
+
+
+@verb(has_disk, stopped, quiet, lambda w, step: w.site.is_lab, words="disk", weight=0, routes=("POST /reclaim",))
+def reclaim(w, step, hold):
+    w.sh(w.guest.home, f"pvesm reclaim {w.volume_of(step)}")
+    checks.space_is_back(w, step.disk)
 
 
 # --- storages

@@ -100,7 +100,7 @@ class PlainGuest(Guest):
     def drive(self, letter, volume):
         """The options of -drive and -device."""
         path, name = self.w.path_of(volume), f"virtio{LETTERS.index(letter)}"
-        return (f"if=none,id=drive-{name},format={format_of(path)},cache=none,file={path},file.locking=off",
+        return (f"if=none,id=drive-{name},format={format_of(path)},cache=none,discard=unmap,file={path},file.locking=off",
                 f"virtio-blk-pci,id={name},drive=drive-{name},addr={pci_slot(letter)}")
 
     def launch(self, n, volumes, more=""):

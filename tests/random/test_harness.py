@@ -56,6 +56,14 @@ class Model(unittest.TestCase):
         self.assertEqual(model.slots_of(7, 1)[0], model.slots_of(successor, 1)[0])
         self.assertIsNotNone(mismatch([Run(7, 2, 2), Run(successor, 200, 200)], written((successor, range(1, 201)))))
 
+    def test_a_trim_lasts_until_the_next_write(self):
+        slot = model.slots_of(7, 5)[0]
+        trim, stamps = model.Trim(frozenset([slot]), 7, 300), written((7, range(1, 401)))
+        self.assertIn("instead of zeroes", mismatch([Run(7, 400, 400), trim], stamps))
+        stamps[slot] = model.ZEROES
+        self.assertIsNone(mismatch([Run(7, 400, 400), trim], stamps))
+        self.assertIsNone(mismatch([Run(7, 3000, 3000), trim], written((7, range(1, 3001)))))
+
     def test_an_unknown_rollback_keeps_both_states(self):
         before, after = written((7, [1])), written((7, [1]), (90, [1, 2]))
         for is_done, expected in ((True, [before]), (False, [after]), (None, [before, after])):
@@ -71,7 +79,7 @@ class Histories(unittest.TestCase):
 
     def test_the_first_pairs_have_each_verb_hold_place_and_world(self):
         text = "\n".join(map(str, self.pairs[:50]))
-        words = [*VERBS, *(f"hold {name}" for name in VERBS if VERBS[name].hold), "crash", *FLAGS, *OWNERS, *LAYOUTS, *OPTIONS]
+        words = [*generate.VERBS, *(f"hold {name}" for name in VERBS if VERBS[name].hold), "crash", *FLAGS, *OWNERS, *LAYOUTS, *OPTIONS]
         self.assertEqual([word for word in words if not re.search(rf"(?<![\w-]){word}\b", text)], [])
 
     def test_what_is_printed_can_be_played(self):
@@ -89,6 +97,7 @@ class Histories(unittest.TestCase):
 
     def test_the_written_histories_have_all_verbs(self):
         histories = [*map(History.parse, known.lines_of("tours") + known.lines_of("mended")), *(entry.history for entry in known.load())]
+        histories.append(generate.year(1, 52, is_lab=True))
         self.assertEqual({step.verb for history in histories for step in history.steps}, {*VERBS, "end"})
 
     def test_a_known_failure_matches_its_own_history(self):

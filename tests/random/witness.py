@@ -13,6 +13,11 @@ REPORT = re.compile(rb"[\x80-\xff][\x00-\x7f]{6}")
 OVERTAKEN = 3  # the last reports of a QEMU can arrive after the first of its successor, but not this many times
 
 
+def decode(report):
+    """(incarnation, round)"""
+    return tuple(sum(byte << 7 * i for i, byte in enumerate(report[first::2])) for first in (1, 2))
+
+
 @dataclasses.dataclass(eq=False)
 class Line:
     guest: str
@@ -80,8 +85,7 @@ class Witness:
                 data = line.rest + data
                 line.rest = data[-6:]
                 for report in REPORT.findall(data):
-                    incarnation, number = (sum(byte << 7 * i for i, byte in enumerate(report[first::2])) for first in (1, 2))
-                    self.note(line, LETTERS[report[0] & 3], incarnation, number, has_failed=report[0] & 0x40)
+                    self.note(line, LETTERS[report[0] & 3], *decode(report), has_failed=report[0] & 0x40)
         except BlockingIOError:
             return True
         except ConnectionError:  # its node has lost its power

@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 
 import model
+from backups import TOOLS
 from harness import wait_until
 from history import LAYOUTS
 from model import Violation
@@ -29,6 +30,7 @@ class World:
         self.numbers = itertools.count(1)
         self.overlays = {}  # letter -> the volume below the overlay of a backup script
         self.has_backup = False
+        self.tool, self.n_rollbacks = TOOLS[history.owner](self), 0
         self.held = self.held_on = None  # the step that is held half-way, and its node
         self.sick, self.cures = None, {}  # the one node that has faults; the function that ends each
         self.n_faults, self.were_sick = 0, set()

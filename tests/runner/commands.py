@@ -15,7 +15,8 @@ PLAIN, SANITIZED = "build", "build-asan"
 GOALS = {"lab": "lab-node", "ceph": "lab-ceph", "systemd": "lab-systemd", "debian": "other-debian-root", "web": "web web-types",
          "filers": "lab-filers", "zfs": "lab-zfs", "nvme": "lab-nvme", "npm": "web-types", "0.3.0": "release-0.3.0",
          "clients": "clients", "release": "release-first", "valgrind": "build/tests/pidfd.so", "libfuzzer": "fuzzers"}
-PACKAGES = {"npm": ["web"], "web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"]}  # groups of tools/packages
+PACKAGES = {"npm": ["web"], "web": ["web", "browser"], "clients": ["web", "clients"], "lintian": ["lintian"],
+            "backup": ["backup"]}  # groups of tools/packages
 VALGRIND = ["valgrind", "-q", "--leak-check=full", "--errors-for-leak-kinds=definite", "--error-exitcode=99", "--child-silent-after-fork=yes",
             "--fair-sched=yes"]  # else a spinning thread starves the others
 

@@ -13,7 +13,7 @@ ALWAYS, SOAK = "always", "soak"
 GATE = {ALWAYS, "1"}  # the tiers that every commit must pass: one with sanitizers, one without
 GATE_BUDGET, CHECK_BUDGET = 1900, 13000  # CPU seconds
 IMAGES = {"lab", "ceph", "fc", "filers", "zfs", "nvme", "systemd"}
-NEEDS = IMAGES | {"release", "0.3.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "alone", "idle", "once"}
+NEEDS = IMAGES | {"release", "0.3.0", "npm", "web", "clients", "valgrind", "libfuzzer", "debian", "lintian", "backup", "alone", "idle", "once"}
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",
@@ -26,8 +26,10 @@ COMMANDS = {  # parts that are no file
     "other-debian": "make in-other-debian",
     "random/known": "tests/random/run --known --mended --jobs 6",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
+    "random/lab-year": "tests/random/run --year --lab",
     "random/pairs": "tests/random/run --pairs --sample 50 --jobs 3",
     "random/seeds": "tests/random/run --tours --seed 196 207 --operations 10 --patient --jobs 2",
+    "random/year": "tests/random/run --year 13",
     "table": "tests/run --verify",
     "unit-optimized": "make check-unit",
 }
