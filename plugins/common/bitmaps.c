@@ -2,13 +2,14 @@
 #include "common/bitmaps.h"
 
 #include <errno.h>
+#include <sys/mman.h>
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define EFFORT_MAX_GIB (128u << 10) /* 11 bitmaps of a disk of 1 TiB, or 31 of one of 100 GiB */
-#define PROCESS_GIB 32              /* starting a process costs about as much as a bitmap of this size */
+#define PROGRAM "qemu-storage-daemon"
 
 /* *ret is a new reference to [{"name", "granularity", "flags"}], or NULL if there are none. */
 static int list(const ImageDir *dir, const char *image, const char *rel, json_object **ret, struct storaged_error *err)
@@ -35,62 +36,152 @@ static bool has_flag(json_object *bitmap, const char *flag)
         return false;
 }
 
-static int drop_one(const ImageDir *dir, const char *image, json_object *bitmap, const char *rel,
-                    struct storaged_error *err)
-{
-        const char *const argv[] = { "qemu-img", "bitmap", "--remove", "--", image, json_get_string(bitmap, "name"),
-                                     NULL };
+/* --- batches: QEMU loads and stores all bitmaps whenever it opens an image, so one process makes all changes */
 
-        return qemu_img_run(dir, argv, "remove a bitmap of", rel, err);
+typedef struct Batch {
+        const ImageDir *dir;
+        const char *rel;
+        const char *to, *from; /* the images, and the names of their nodes. `from` is only read, and may be NULL */
+        json_object *changes;  /* {BITMAP: [the actions of its transaction]} */
+        json_object *failures; /* {BITMAP: why} */
+        bool is_incomplete;    /* out of memory */
+} Batch;
+
+static void batch_deinit(Batch *b)
+{
+        json_object_put(b->changes);
+        json_object_put(b->failures);
 }
+
+/* Takes `data`. */
+static void batch_add(Batch *b, const char *name, const char *type, json_object *data)
+{
+        b->changes = b->changes ?: json_object_new_object();
+        b->is_incomplete |= json_push(json_ensure(b->changes, name, json_object_new_array),
+                                      json_with(TEXTS("type", type), "data", data)) < 0;
+}
+
+static void batch_remove(Batch *b, const char *name)
+{
+        batch_add(b, name, "block-dirty-bitmap-remove", TEXTS("node", "to", "name", name));
+}
+
+static void batch_merge(Batch *b, const char *name)
+{
+        json_object *data = TEXTS("node", "to", "target", name);
+
+        b->is_incomplete |=
+                json_push(json_ensure(data, "bitmaps", json_object_new_array), TEXTS("node", "from", "name", name)) < 0;
+        batch_add(b, name, "block-dirty-bitmap-merge", data);
+}
+
+/* Takes `args`. `id` may be NULL. */
+static bool write_command(int fd, const char *command, const char *id, json_object *args)
+{
+        AUTO_JSON *o = json_with(TEXTS("execute", command, "id", id), "arguments", args);
+
+        return o && dprintf(fd, "%s\n", json_text(o)) > 0;
+}
+
+static bool write_opening(int fd, const char *image, const char *node, bool is_read_only)
+{
+        json_object *args = json_tokener_parse(str_skip(image, "json:") ?: "");
+
+        args = json_with(args, "node-name", json_object_new_string(node));
+        return write_command(fd, "blockdev-add", NULL,
+                             json_with(args, "read-only", json_object_new_boolean(is_read_only)));
+}
+
+static bool write_batch(int fd, const Batch *b)
+{
+        bool is_done = write_command(fd, "qmp_capabilities", NULL, json_object_new_object()) &&
+                       write_opening(fd, b->to, "to", false) && (!b->from || write_opening(fd, b->from, "from", true));
+
+        json_object_object_foreach (b->changes, name, actions)
+                is_done = is_done &&
+                          write_command(fd, "transaction", name,
+                                        json_with(json_object_new_object(), "actions", json_object_get(actions)));
+        return is_done && write_command(fd, "quit", NULL, json_object_new_object()) && lseek(fd, 0, SEEK_SET) == 0;
+}
+
+static int batch_fail(const Batch *b, const char *why, struct storaged_error *err)
+{
+        return error_set(err, strstr(why, "Failed to get") ? -EBUSY : -EIO, "%s storage \"%s\": cannot %s %s/%s: %s",
+                         b->dir->type, b->dir->storage, "change the bitmaps of", b->dir->path, b->rel, why);
+}
+
+static int read_replies(Batch *b, char *text, struct storaged_error *err)
+{
+        int n_missing = json_object_object_length(b->changes);
+
+        for (char *line; (line = strsep(&text, "\n"));) {
+                AUTO_JSON *reply = json_tokener_parse(line);
+                const char *id = json_get_string(reply, "id"), *why = json_get_string(json_get(reply, "error"), "desc");
+
+                if (why && (!id || json_add_string(b->failures, id, why) < 0))
+                        return batch_fail(b, why, err);
+                n_missing -= id != NULL;
+        }
+        return n_missing == 0 ? 0 : error_set(err, -EIO, "the answer is invalid");
+}
+
+/* A change that QEMU refuses is only noted in b->failures. */
+static int batch_try(Batch *b, struct storaged_error *err)
+{
+        const char *const argv[] = { PROGRAM, "--chardev", "stdio,id=qmp", "--monitor", "qmp", NULL };
+        AUTO(closep) int fd = memfd_create("commands", MFD_CLOEXEC);
+        const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = fd, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        int r;
+
+        b->failures = json_object_new_object();
+        if (!b->failures || b->is_incomplete || (b->changes && !write_batch(fd, b)))
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!b->changes)
+                return 0;
+        r = b->dir->host->proc_run(b->dir->host->handle, &proc, &result, err);
+        if (r >= 0)
+                r = result.status == 0 ? read_replies(b, result.out, err)
+                                       : batch_fail(b, result.last_error[0] ? result.last_error : "killed", err);
+        free(result.out);
+        return r;
+}
+
+static int batch_run(Batch *b, struct storaged_error *err)
+{
+        int r = batch_try(b, err);
+
+        if (r < 0 || json_object_object_length(b->failures) == 0)
+                return r;
+        return batch_fail(b, json_text(b->failures), err);
+}
+
+/* --- the changes */
 
 int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel,
                  struct storaged_error *err)
 {
+        AUTO(batch_deinit) Batch b = { dir, rel, image };
         AUTO_JSON *bitmaps = NULL;
         int r = list(dir, image, rel, &bitmaps, err);
 
         JSON_EACH (bitmap, bitmaps)
-                if (r >= 0 && (which == BITMAPS_ALL || has_flag(bitmap, "in-use")))
-                        r = drop_one(dir, image, bitmap, rel, err);
-        return r;
+                if (which == BITMAPS_ALL || has_flag(bitmap, "in-use"))
+                        batch_remove(&b, json_get_string(bitmap, "name"));
+        return r ?: batch_run(&b, err);
 }
 
-static int copy_one(const ImageDir *dir, json_object *bitmap, bool is_new, const char *from, const char *to,
-                    const char *rel, struct storaged_error *err)
+static void add_copy(Batch *b, json_object *bitmap, json_object *present)
 {
-        const char *name = json_get_string(bitmap, "name"), *argv[16] = { "qemu-img", "bitmap" };
-        size_t n = 2;
+        const char *name = json_get_string(bitmap, "name");
+        AUTO_JSON *fresh = json_with(TEXTS("node", "to", "name", name), "persistent", json_object_new_boolean(true));
 
-        if (is_new) {
-                argv[n++] = "--add";
-                argv[n++] = "-g";
-                argv[n++] = json_object_get_string(json_get(bitmap, "granularity"));
-        }
-        argv[n++] = has_flag(bitmap, "auto") ? "--enable" : "--disable";
-        argv[n++] = "--merge";
-        argv[n++] = name;
-        argv[n++] = "-b";
-        argv[n++] = from;
-        argv[n++] = "--";
-        argv[n++] = to;
-        argv[n++] = name;
-        return qemu_img_run(dir, argv, "copy a bitmap of", rel, err);
-}
-
-int bitmaps_check_few(const ImageDir *dir, const char *image, uint64_t bytes, const char *rel,
-                      struct storaged_error *err)
-{
-        AUTO_JSON *bitmaps = NULL;
-        int r = list(dir, image, rel, &bitmaps, err);
-        size_t n = json_count_rows(bitmaps);
-
-        if (r < 0 || n <= 2 || n * n * ((bytes >> 30) + PROCESS_GIB) <= EFFORT_MAX_GIB)
-                return r;
-        return error_set(err, -E2BIG,
-                         "volume %s:%s has %zu dirty bitmaps, which would take too long to carry over: delete old "
-                         "checkpoints first",
-                         dir->storage, rel, n);
+        if (!json_find_row(present, "name", name))
+                batch_add(b, name, "block-dirty-bitmap-add",
+                          json_with(TAKE(fresh), "granularity", json_object_get(json_get(bitmap, "granularity"))));
+        batch_add(b, name, has_flag(bitmap, "auto") ? "block-dirty-bitmap-enable" : "block-dirty-bitmap-disable",
+                  TEXTS("node", "to", "name", name));
+        batch_merge(b, name);
 }
 
 /* QEMU 7.2 exits with 0 if it has no room to store the bitmaps. */
@@ -113,38 +204,40 @@ static int check_copies(const ImageDir *dir, json_object *bitmaps, const char *t
 
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, struct storaged_error *err)
 {
+        AUTO(batch_deinit) Batch b = { dir, rel, to, from };
         AUTO_JSON *bitmaps = NULL, *present = NULL;
         int r = list(dir, from, rel, &bitmaps, err);
 
         r = r ?: bitmaps_drop(dir, to, BITMAPS_BROKEN, rel, err);
         r = r ?: list(dir, to, rel, &present, err);
         JSON_EACH (bitmap, bitmaps)
-                if (r >= 0 && !has_flag(bitmap, "in-use"))
-                        r = copy_one(dir, bitmap, !json_find_row(present, "name", json_get_string(bitmap, "name")),
-                                     from, to, rel, err);
+                if (!has_flag(bitmap, "in-use"))
+                        add_copy(&b, bitmap, present);
+        r = r ?: batch_run(&b, err);
         return r ?: check_copies(dir, bitmaps, to, rel, err);
 }
 
 int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,
                   struct storaged_error *err)
 {
+        AUTO(batch_deinit) Batch merges = { dir, rel, to, lower }, losses = { dir, rel, to };
         AUTO_JSON *parts = NULL, *bitmaps = NULL;
         int r = list(dir, lower, rel, &parts, err) ?: list(dir, to, rel, &bitmaps, err);
 
         JSON_EACH (bitmap, bitmaps)
                 if (has_flag(bitmap, "in-use"))
                         return -EBUSY;
-        JSON_EACH (part, parts) {
-                json_object *bitmap = json_find_row(bitmaps, "name", json_get_string(part, "name"));
-
-                if (r < 0 || now_usec() >= end_usec)
-                        return r ?: -ETIME;
-                /* The merge fails if the part is broken, or from before a resize. */
-                if (bitmap && copy_one(dir, bitmap, false, lower, to, rel, err) < 0)
-                        r = drop_one(dir, to, bitmap, rel, err);
-                r = r ?: drop_one(dir, lower, part, rel, err);
-        }
-        return r;
+        if (r < 0 || now_usec() >= end_usec)
+                return r ?: -ETIME;
+        JSON_EACH (part, parts)
+                if (json_find_row(bitmaps, "name", json_get_string(part, "name")))
+                        batch_merge(&merges, json_get_string(part, "name"));
+        r = batch_try(&merges, err);
+        JSON_EACH (part, parts) /* a merge fails if the part is broken, or from before a resize */
+                if (json_get(merges.failures, json_get_string(part, "name")))
+                        batch_remove(&losses, json_get_string(part, "name"));
+        r = r ?: batch_run(&losses, err);
+        return r ?: bitmaps_drop(dir, lower, BITMAPS_ALL, rel, err);
 }
 
 void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action)

@@ -14,8 +14,6 @@ enum bitmaps_choice {
 };
 
 int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel, STORAGED_ERR);
-/* -E2BIG if bitmaps_copy() would take more than seconds: each of its processes stores all bitmaps anew. */
-int bitmaps_check_few(const ImageDir *dir, const char *image, uint64_t bytes, const char *rel, STORAGED_ERR);
 /* Merges the sound bitmaps into those of `to`, which has the same size, and adds those that it lacks. */
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, STORAGED_ERR);
 /*

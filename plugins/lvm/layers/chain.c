@@ -148,8 +148,6 @@ static int prepare_overlay(Lvm *l, STORAGED_VOL, const char *name, const char *b
         uint64_t bytes = 0;
         int r = lvm_qcow2_size(l, vol->name, &bytes, err);
 
-        if (r == 0 && !is_live) /* other guests wait for the storage's lock meanwhile */
-                r = layer_check_bitmaps(l, vol->name, bytes, err);
         if (r == 0)
                 r = layer_is_thin(l, vol->name) ? thin_make(l, name, vol->vmid, bytes, vol->name, l->thin_step, err)
                                                 : unfinished_make(l, name, vol->vmid, bytes, vol->name, err);

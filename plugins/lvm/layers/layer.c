@@ -191,14 +191,6 @@ int layer_drop_bitmaps(Lvm *l, const char *name, enum bitmaps_choice which, stru
         return layer_has_bitmaps(l, name) ? bitmaps_drop(&l->dir, image, which, name, err) : 0;
 }
 
-int layer_check_bitmaps(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
-{
-        char image[IMAGE_NAME_MAX];
-
-        (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, name);
-        return layer_has_bitmaps(l, name) ? bitmaps_check_few(&l->dir, image, bytes, name, err) : 0;
-}
-
 int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, struct storaged_error *err)
 {
         char source[IMAGE_NAME_MAX], target[IMAGE_NAME_MAX];

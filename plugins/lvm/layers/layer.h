@@ -39,6 +39,5 @@ int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *
 /* common/bitmaps.h for active LVs. One whose header shows no bitmaps costs no process. */
 bool layer_has_bitmaps(const Lvm *l, const char *name);
 int layer_drop_bitmaps(Lvm *l, const char *name, enum bitmaps_choice which, STORAGED_ERR);
-int layer_check_bitmaps(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, STORAGED_ERR);
 int layer_raise_bitmaps(Lvm *l, const char *lower, const char *to, uint64_t end_usec, STORAGED_ERR);

@@ -420,7 +420,8 @@ class Stopped(SnapshotCase):
             qemu-io -c 'write 0 4k' -c 'write 600G 4k' {disk}; pvesm snapshot remove $V first; pvesm activate $V; qemu-img info {disk}""")
         self.assertEqual((sorted(re.findall(r"^ *name: (\w+)", info, re.M)), "in-use" in info), (["a", "b", "c"], False))
         self.run_on(1, f"for name in $(seq 9); do qemu-img bitmap --add {disk} $name; done")
-        self.refused(1, f"pvesm snapshot add {volume} second", "has 12 dirty bitmaps")
+        info = self.run_on(1, f"pvesm snapshot add {volume} second; pvesm activate {volume}; qemu-img info {disk}")
+        self.assertEqual((len(re.findall(r"^ *name: ", info, re.M)), "in-use" in info), (12, False))
 
     def test_an_activation_gathers_the_bitmaps_that_a_live_snapshot_has_left(self):
         volume, disk, lower = self.alloc(1, 951, "64M"), "/dev/ibm/vm-951-disk-0.qcow2", "/dev/ibm/snap_vm-951-disk-0_first.qcow2"

@@ -6,6 +6,7 @@ import subprocess
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import DaemonTest, MiB, main, qemu_img_info, run, wait_until
+from qemuguest import QemuGuest
 
 
 class Bitmaps(DaemonTest):
@@ -45,6 +46,16 @@ class Bitmaps(DaemonTest):
     def crash(self):
         run("qemu-io", "-f", "qcow2", "-c", "write 9M 1M", "-c", "sigraise 9", self.path, check=False)
         self.assertIn("in-use", self.bitmaps(self.path)["nightly"])
+
+    def test_a_month_of_them_is_carried_over(self):
+        guest = QemuGuest(self, self.d, "web", [self.path], more=["-S"])
+        for day in range(31):
+            guest.qmp("block-dirty-bitmap-add", node="drive-virtio0", name=f"day{day}", persistent=True)
+        guest.process.terminate()
+        guest.process.wait()
+        before = self.bitmaps(self.path)
+        self.snapshot("add", "s1")
+        self.assertEqual((len(before), self.bitmaps(self.path)), (32, before))
 
     def test_a_move_says_that_it_ends_them(self):
         self.d.add_dir("other")
