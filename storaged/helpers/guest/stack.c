@@ -95,6 +95,11 @@ static const char *get_path(const Stack *s, json_object *layer)
         return json_get_string(get_file(s, layer), "file") ?: "";
 }
 
+static json_object *get_bitmaps(const Stack *s, const char *node)
+{
+        return json_get(json_find_row(s->nodes, "node-name", node), "dirty-bitmaps");
+}
+
 /* QEMU 7.2 crashes if it is asked for its nodes while a stream job is concluded. QEMU 10 does not. */
 static int read_graph(Stack *s)
 {
@@ -208,6 +213,11 @@ static int op_check(Stack *s)
                 return error_set(s->err, -EOPNOTSUPP,
                                  "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
                                  json_get_string(s->args, "disk"));
+        JSON_EACH (bitmap, get_bitmaps(s, get_name(s->top)))
+                if (r >= 0 && json_get_bool(bitmap, "busy", false)) /* it would stay behind, and look valid */
+                        return error_set(s->err, -EBUSY,
+                                         "its disk %s has a dirty bitmap in use: wait for the end of the backup",
+                                         json_get_string(s->args, "disk"));
         return r < 0 || get_user(s) == 0 ? r : check_access(s);
 }
 
@@ -230,11 +240,6 @@ static int op_show(Stack *s)
 static int add_action(json_object *actions, const char *type, json_object *data)
 {
         return json_push(actions, json_with(TEXTS("type", type), "data", data));
-}
-
-static json_object *get_bitmaps(const Stack *s, const char *node)
-{
-        return json_get(json_find_row(s->nodes, "node-name", node), "dirty-bitmaps");
 }
 
 static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char *from, const char *to)
@@ -268,6 +273,13 @@ static int add_bitmaps(const Stack *s, json_object *actions, const char *from, c
                         r = add_action(actions, "block-dirty-bitmap-remove", TEXTS("node", from, "name", name));
         }
         return r;
+}
+
+static int add_switch(const Stack *s, json_object *actions, const char *overlay)
+{
+        int r = add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", overlay));
+
+        return r ?: add_bitmaps(s, actions, get_name(s->top), overlay, true);
 }
 
 /* --- opening */
@@ -314,10 +326,8 @@ static json_object *describe_layer(const Stack *s, const char *driver, const cha
 static int add_overlay(const Stack *s, const char *path, json_object *actions)
 {
         AUTO_JSON *overlay = with_no_backing(describe_layer(s, "qcow2", path));
-        int r = add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", get_name(overlay)));
 
-        r = r ?: add_bitmaps(s, actions, get_name(s->top), get_name(overlay), true);
-        return r ?: execute(s, "blockdev-add", TAKE(overlay), NULL);
+        return add_switch(s, actions, get_name(overlay)) ?: execute(s, "blockdev-add", TAKE(overlay), NULL);
 }
 
 static int op_push(Stack *s)
@@ -404,14 +414,17 @@ static int op_commit(Stack *s)
         return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
 }
 
-static int op_carry(Stack *s)
+static int carry(const Stack *s, const char *from, const char *to, bool moves)
 {
         AUTO_JSON *args = json_object_new_object();
-        json_object *actions = json_ensure(args, "actions", json_object_new_array);
-        int r = read_disk(s);
+        int r = add_bitmaps(s, json_ensure(args, "actions", json_object_new_array), from, to, moves);
 
-        r = r ?: add_bitmaps(s, actions, find_layer(s, "top"), find_layer(s, "base"), false);
-        return r ?: execute(s, "transaction", TAKE(args), NULL);
+        return r < 0 || !get_bitmaps(s, from) ? r : execute(s, "transaction", TAKE(args), NULL);
+}
+
+static int op_carry(Stack *s)
+{
+        return read_disk(s) ?: carry(s, find_layer(s, "top"), find_layer(s, "base"), false);
 }
 
 static bool is_ours(const Stack *s, const char *path)
@@ -454,6 +467,8 @@ static int unpark(Stack *s)
                 return r;
         r = execute(s, "block-commit", TEXTS("job-id", GUEST_MERGE_JOB, "device", PARKING, "base-node", get_name(base)),
                     NULL);
+        if (r >= 0)
+                (void) carry(s, PARKING, get_name(base), true); /* else they end, but the guest has its disk */
         r = r ?: block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err) ?: close_unused(s);
         return r < 0 || !is_parked(s) ? r : error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage");
 }
@@ -472,8 +487,10 @@ static json_object *describe_parking(json_object *file)
         return json_with(TEXTS("driver", "qcow2", "node-name", PARKING), "file", file);
 }
 
+/* The dirty bitmaps go along, or the guest would wait while QEMU stores them and loads them again. */
 static int park(const Stack *s)
 {
+        AUTO_JSON *args = json_object_new_object();
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         ProcSpec spec = PROC_SPEC_INIT;
         const char *path = s->parking;
@@ -493,7 +510,8 @@ static int park(const Stack *s)
                                with_no_backing(describe_parking(
                                        TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
                                NULL);
-        return r ?: execute(s, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", PARKING), NULL);
+        r = r ?: add_switch(s, json_ensure(args, "actions", json_object_new_array), PARKING);
+        return r ?: execute(s, "transaction", TAKE(args), NULL);
 }
 
 /* A template's images have no links: they are never renamed. */
