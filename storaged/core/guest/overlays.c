@@ -129,17 +129,41 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
         return 0;
 }
 
-int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, json_object *tops, struct storaged_error *err)
+/* Another storage that does not answer must not keep the guest down. */
+static int find_newer(Job *j, const char *path, uint64_t known_s, const StrList *scratch, json_object **ret,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *args = json_with(TEXTS("path", path), "after", json_object_new_uint64(known_s));
+        Core *c = job_get_core(j);
+        int r = args ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < scratch->n; i++)
+                r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
+                                    volid_get_file_name(scratch->items[i]), true);
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (s->is_shared && storage_config_get(s, "path") && storage_get_status(c, s)->state == STORAGE_ACTIVE)
+                        r = json_push_unique(json_ensure(args, "trees", json_object_new_array),
+                                             storage_config_get(s, "path"));
+        }
+        if (r < 0)
+                return error_oom(err);
+        r = job_agent_within(j, OTHER_TIMEOUT_USEC, "newer-overlay", args, ret, err);
+        json_object_object_del(args, "trees");
+        return r == -ETIMEDOUT ? job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, ret, err) : r;
+}
+
+int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, const StrList *scratch, json_object *tops,
+                            struct storaged_error *err)
 {
         GUEST_EACH_NEED (disk, g) {
-                AUTO_JSON *args = NULL, *answer = NULL;
+                AUTO_JSON *answer = NULL;
                 int r;
 
-                if (!need_is_drive(disk) || !need_is_unshared(disk) || !path_is_local(disk->path) ||
-                    path_is_device(disk->path))
+                if (!need_is_drive(disk) || !need_is_unshared(disk) || !path_is_local(disk->path))
                         continue;
-                args = json_with(TEXTS("path", disk->path), "after", json_object_new_uint64(known_s));
-                r = args ? job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, &answer, err) : error_oom(err);
+                r = find_newer(j, disk->path, known_s, scratch, &answer, err);
                 if (r < 0)
                         return r;
                 if (json_add_string(tops, disk->slot, json_get_string(answer, "overlay")) < 0)

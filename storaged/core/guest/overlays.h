@@ -12,6 +12,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
  * The guest may have gone on to external snapshots since `known_s`, when this definition was current. `tops` gets
  * {SLOT: the newest layer}. -ESTALE: there is a newer overlay, but it may not be the guest's.
  */
-int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, json_object *tops, struct storaged_error *err);
+int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, const StrList *scratch, json_object *tops,
+                            struct storaged_error *err);
 /* Pure. Borrowed, or NULL. */
 const Need *overlays_get(const Inventory *v, const char *volid);

@@ -168,6 +168,8 @@ static const char *find_local_data(const Portable *p)
 /* A start does without it. */
 static bool is_optional(const Portable *p, const Need *n)
 {
+        if (n->role == NEED_SCRATCH)
+                return true;
         return n->is_drive && (!n->is_configured || n->is_optional || (is_dispensable(n) && !is_shared(n, &p->shared)));
 }
 
@@ -272,6 +274,20 @@ static int make_media_optional(Job *j, const char *name, Portable *p, struct sto
                        ?: job_domain_read(j, name, &p->domain, err);
 }
 
+/* A node that dies leaves them behind, and the next owner must not take them for overlays. */
+static int list_scratch(Job *j, const char *id, const Portable *p, StrList *ret, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile before = { 0 };
+        int r = p->domain.is_active ? 0 : job_ha_profile_read(j, id, &before, err);
+
+        *ret = before.scratch;
+        before.scratch = STRLIST_INIT;
+        GUEST_EACH_NEED (n, &p->guest)
+                if (n->role == NEED_SCRATCH && n->path && strlist_adds(ret, n->path) < 0)
+                        return error_oom(err);
+        return r;
+}
+
 static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
@@ -284,7 +300,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = make_media_optional(j, name, &p, err);
+        r = make_media_optional(j, name, &p, err) ?: list_scratch(j, id, &p, &profile.scratch, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)
@@ -307,12 +323,27 @@ static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct sto
         return job_lock(j, name, true, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
+/* 1 if the local definition is unchanged since this node last had the guest, so that the cluster's can only be newer.
+ */
+static int is_leftover(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO(freep) char *agreed = NULL;
+        int r = record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r < 0 || !agreed)
+                return r;
+        return job_domain_read(j, name, &d, err) ?: !d.is_active && str_eq(d.xml, agreed);
+}
+
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         int r = lock_definition(j, id, &lock, err);
 
-        if (r >= 0 && !is_authority)
+        if (r >= 0)
+                r = is_authority ? is_leftover(j, id, name, err) : 1;
+        if (r > 0)
                 r = adopt_copy(j, id, name, err);
         return r < 0 ? r : publish(j, id, name, err);
 }

@@ -96,7 +96,7 @@ static const char *get_option(const char *verb)
 {
         if (str_eq(verb, "show"))
                 return "--property=LoadState,ActiveState,UnitFileState,Type,MainPID,ControlGroup,MemoryMax,"
-                       "ExecStartPre";
+                       "ExecStartPre,TimeoutStopUSec";
         if (str_eq(verb, "kill"))
                 return "--signal=KILL";
         /* At a shutdown, the unit's own stop waits for ours. */

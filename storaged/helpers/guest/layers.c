@@ -9,9 +9,11 @@
 #include <pwd.h>
 #include <signal.h>
 #include <sys/fsuid.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "helpers/guest/lookup.h"
@@ -24,6 +26,7 @@
 #define OPEN_FLAGS (O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
 #define ANONYMOUS_UID 65534
 #define SUBDIRECTORIES_MAX 3
+#define TREE_USEC (2 * USEC_PER_SEC) /* a share may also hold millions of other files */
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
 {
@@ -307,25 +310,63 @@ static int is_overlay_of(const char *path, const char *image)
         return r == -ENOMEM || file_has_same_stem(path, image) ? r : 0;
 }
 
-/* Appends the overlays beside an image that were written after it, and in that second or later. */
-static int list_newer(const char *image, uint64_t after_s, StrList *ret)
-{
-        AUTO(freep) char *dir = strndup(image, (size_t) (strrchr(image, '/') - image));
-        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        const uint64_t image_ns = get_mtime_ns(image);
-        int r = dir ? fs_list_dir(dir, &names) : -ENOMEM;
+/* The search for the overlays that are newer than an image. */
+typedef struct Search {
+        const char *image;
+        uint64_t since_ns, deadline_usec;
+        json_object *except;
+        StrList *found;
+} Search;
 
-        for (size_t i = 0; r == 0 && i < names.n; i++) {
+/* The folders of other guests, backups and templates may be many, and a container's is its own. */
+static bool may_hold_overlays(const char *name)
+{
+        return name[strspn(name, "0123456789")] && !str_eq(name, "dump") && !str_eq(name, "template") &&
+               !str_eq(name, "private");
+}
+
+static int search_directory(const Search *s, const char *dir, unsigned levels)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = fs_list_dir(dir, &names);
+
+        for (size_t i = 0; r == 0 && i < names.n && now_usec() < s->deadline_usec; i++) {
+                const char *name = names.items[i];
                 AUTO(freep) char *path = NULL;
                 uint64_t written_ns;
+                struct stat st;
 
-                r = str_printf(&path, "%s/%s", dir, names.items[i]);
-                written_ns = r < 0 || is_ignored(names.items[i]) ? 0 : get_mtime_ns(path);
-                /* The cluster file system keeps whole seconds, so within that second the order is unknown. */
-                if (written_ns > 0 && written_ns / 1000000000 >= after_s && written_ns >= image_ns)
-                        r = is_overlay_of(path, image);
+                if (is_ignored(name) || json_get(s->except, name) || !may_hold_overlays(name))
+                        continue;
+                if (str_printf(&path, "%s/%s", dir, name) < 0)
+                        return -ENOMEM;
+                written_ns = get_mtime_ns(path);
+                if (written_ns == 0 && levels > 0 && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
+                        (void) search_directory(s, path, levels - 1);
+                if (written_ns > 0 && written_ns >= s->since_ns && !strlist_has(s->found, path))
+                        r = is_overlay_of(path, s->image);
                 if (r > 0)
-                        r = strlist_adds(ret, path);
+                        r = strlist_adds(s->found, path);
+        }
+        return r;
+}
+
+static int list_newer(const char *image, json_object *args, StrList *ret)
+{
+        AUTO(freep) char *dir = strndup(image, (size_t) (strrchr(image, '/') - image));
+        const bool is_device = str_skip(image, "/dev/");
+        /* The cluster file system keeps whole seconds, so within that second only the image's own time tells the order.
+         */
+        const uint64_t after_ns = (json_get_uint(args, "after", 0) + is_device) * 1000000000;
+        Search s = { image, MAX(after_ns, get_mtime_ns(image)), UINT64_MAX, json_get(args, "except"), ret };
+        int r = !dir ? -ENOMEM : is_device ? 0 : search_directory(&s, dir, 0);
+
+        JSON_EACH (tree, json_get(args, "trees")) {
+                AUTO(lookup_deinit) Lookup top = { 0 };
+
+                s.deadline_usec = now_usec() + TREE_USEC;
+                if (lookup_path(json_object_get_string(tree), &top) >= 0)
+                        (void) search_directory(&s, top.real, SUBDIRECTORIES_MAX);
         }
         return r;
 }
@@ -340,9 +381,11 @@ static bool is_snapshot_of(const char *overlay, const char *image)
                !strstr(strrchr(overlay, '/'), "scratch") && json_is_utf8(overlay, strlen(overlay));
 }
 
-int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err)
+int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *top = realpath(image, NULL); /* the start reports a missing image */
+        const char *image = json_get_string(args, "path") ?: "";
+        /* A device is not active yet, and the start reports a missing file. */
+        AUTO(freep) char *top = str_skip(image, "/dev/") ? strdup(image) : realpath(image, NULL);
         bool is_certain = true;
         int r = 0;
 
@@ -352,7 +395,7 @@ int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, st
                 char shown[PATH_MAX];
                 const char *next;
 
-                r = list_newer(top, after_s, &newer);
+                r = list_newer(top, args, &newer);
                 if (newer.n == 0)
                         break;
                 next = newer.items[0];

@@ -16,9 +16,10 @@ int layers_find(json_object *places, json_object *disks, json_object **ret);
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);
 
 /*
- * {"overlay"?}: an image beside this one that is built on it, and was written after it, in that second or later.
- * With "certain", it is the top of the only such chain, and libvirt has made all its layers.
+ * {"overlay"?}: an image that is built on args["path"], and was written after it, in the second args["after"] or later.
+ * It lies beside it or in one of args["trees"], and its name is no key of args["except"]. With "certain", it is the top
+ * of the only such chain, and libvirt has made all its layers.
  */
-int layers_find_newer(const char *image, uint64_t after_s, json_object **ret, struct storaged_error *err);
+int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);
 /* -EPERM if the owner of the file `model` is not allowed to open the image. */
 int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err);

@@ -158,8 +158,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "layers"))
                 return layers_find(json_get(args, "places"), json_get(args, "disks"), ret);
         if (str_eq(op, "newer-overlay"))
-                return layers_find_newer(json_get_string(args, "path") ?: "", json_get_uint(args, "after", 0), ret,
-                                         err);
+                return layers_find_newer(args, ret, err);
         if (str_eq(op, "inspect-file"))
                 return image_file_inspect(args, ret, err);
         if (str_eq(op, "remove-file"))

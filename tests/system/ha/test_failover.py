@@ -393,8 +393,12 @@ class Outages(Case):
         self.wait(lambda: self.n1.d.pvesm("ha", "add", "unit:web", check=False).rc == 0, "it is free again")
         self.wait_runs("web", *self.nodes)
         self.cli_refused(self.n1.d.pvesm("fencing", "set", "--mode", "manual", check=False), text="disarm-ha")
-        self.ha("crm-command", "disarm-ha", "freeze")
-        self.n1.d.pvesm("fencing", "set", "--mode", "manual")
+        owner, = self.running("web")
+        other = self.others(owner)[0].d
+        owner.d.stop()
+        other.pvesm("ha", "crm-command", "disarm-ha", "freeze")
+        self.assertIn("fencing disarming, node", other.pvesm("ha", "status").out)
+        other.pvesm("fencing", "set", "--mode", "manual")
 
     def test_all_nodes_shut_down_together_and_return_with_the_same_boot_id(self):
         self.add_guests(web=self.n3)

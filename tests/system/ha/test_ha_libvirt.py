@@ -228,14 +228,14 @@ class Libvirt(LibvirtCase):
             image.write_bytes(bytes(1 << 20))
             self.n1.virsh("attach-disk", "web", str(image), slot, "--type", "cdrom", "--config")
         self.n1.virsh("start", "web")
-        self.n3.libvirtd.process.send_signal(signal.SIGSTOP)
+        self.n2.libvirtd.process.send_signal(signal.SIGSTOP)
         self.add()
-        self.n3.libvirtd.process.send_signal(signal.SIGCONT)
         self.n1.wait_unlocked()
         self.n1.lose_power()
         for image in images:
             image.unlink()
-        heir = self.wait_runs("web", self.n2, self.n3)
+        heir = self.wait_runs("web", self.n3)
+        self.n2.libvirtd.process.send_signal(signal.SIGCONT)
         images[0].write_bytes(bytes(1 << 20))
         heir.virsh("attach-disk", "web", str(images[0]), "vdb", "--config")
         self.n1.power_on()
@@ -253,8 +253,12 @@ class Libvirt(LibvirtCase):
         self.ha("migrate", "vm:web", "n2")
         self.wait_only_on(self.n2)
         self.wait(lambda: json.loads(record.read_text())["node"] == "n2", "n2 has taken it over")
-        self.ha("crm-command", "stop", "vm:web", "0")
+        Path(self.n2.root, "etc/default").mkdir(exist_ok=True)
+        Path(self.n2.root, "etc/default/libvirt-guests").write_text('#SHUTDOWN_TIMEOUT=300\nSHUTDOWN_TIMEOUT="2"\n')
+        self.ha("set", "vm:web", "--state", "stopped")
         self.wait_stopped()
+        task, = self.n2.d.get("/nodes/n2/tasks", typefilter="hastop", source="all")
+        self.assertIn("within 2 s", str(self.n2.d.get(f"/nodes/n2/tasks/{task['upid']}/log")))
         self.n1.libvirtd.kill()  # so the guest returns before another node has published it
         for old, new in ((self.n2, self.n1), (self.n1, self.n2), (self.n2, self.n3)):
             self.wait(lambda new=new: self.ha("relocate", "vm:web", new.name, check=False).rc == 0, "it may move")
@@ -296,13 +300,26 @@ class Libvirt(LibvirtCase):
         # The closest call: the overlay was last written in the second in which the definition was published.
         os.utime(self.disk, (published - 1, published - 1))
         os.utime(overlay, (published, published))
-        rival = overlay.with_suffix(".clone")
+        rival = self.images / "snapshots/web.qcow2"
+        rival.parent.mkdir()
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.disk, str(rival))
         self.wait(lambda: "may have its last writes" in self.ha("status").out, "HA can't choose between two overlays")
         self.assertEqual(self.running("web"), [])
         rival.unlink()
         self.wait(lambda: any("OK" in self.results(n, "hastart") for n in (self.n2, self.n3)), "it runs")
         self.assertIn(str(overlay.with_suffix(".later")), self.running("web")[0].virsh("domblklist", "web").out)
+
+    def test_the_scratch_file_of_a_backup_is_no_overlay(self):
+        self.add()
+        self.n1.virsh("suspend", "web")
+        scratch, job = Path(self.disk).with_suffix(".backup"), Path(self.tmp, "backup.xml")
+        job.write_text(f"<domainbackup mode='pull'><server transport='unix' socket='{self.tmp}/nbd'/><disks>"
+                       f"<disk name='vda' type='file'><scratch file='{scratch}'/></disk></disks></domainbackup>")
+        self.n1.virsh("backup-begin", "web", job)
+        self.wait(lambda: self.stored("profiles/vm%3Aweb").get("scratch"), "the backup is published")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait_runs("web", self.n2, self.n3)
 
     def test_a_guest_fails_over_as_it_was_last_edited_and_moved_and_its_old_node_drops_it(self):
         self.n1.virsh("autostart", "web")
@@ -553,6 +570,31 @@ class Libvirt(LibvirtCase):
         self.n2.libvirtd.start()
         self.ha("set", "vm:web", "--state", "started")
         self.wait_runs("web", self.n2)
+
+    def test_a_stopped_guest_is_defined_late_and_a_leftover_is_not_taken_for_it(self):
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        for n in (self.n1, self.n2):
+            n.libvirtd.kill()
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "n2 may take the guest")
+        self.wait(lambda: self.record("web").get("owner") == "n2" and "stopped" in str(self.stored("reports/n2")), "n2 has answered")
+        self.n2.libvirtd.start()
+        self.wait(lambda: self.n2.has("web"), "n2 has defined it")
+        self.n2.virsh("desc", "web", "--config", "edited")
+        self.wait(lambda: "edited" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the edit is copied")
+        self.ha("crm-command", "disarm-ha", "ignore")
+        self.wait(lambda: self.record("web").get("released"), "it is released")
+        self.n1.libvirtd.start()
+        self.n2.wait_unlocked()
+        self.n2.lose_power()
+        self.wait(lambda: self.ha("confirm-off", "n2", check=False).rc == 0, "n2 is off")
+        self.ha("crm-command", "arm-ha")
+        self.ha("set", "vm:web", "--state", "started")
+        self.guests["web"] = self.disk
+        heir = self.wait_runs("web", self.n1, self.n3)
+        self.assertIn("edited", heir.virsh("desc", "web").out)
+        self.ha("remove", "vm:web")
+        self.wait(lambda: "web" in heir.virsh("list", "--autostart").out, "it starts at a boot again")
 
     def test_a_domain_with_another_uuid_on_the_same_disk_is_a_copy(self):
         self.add()

@@ -2,7 +2,9 @@
 /* All nodes check first, so a refusal changes nothing. */
 #include "core/ha/failover/adopt.h"
 
+#include "base/log.h"
 #include "cluster/membership.h"
+#include "core/guest/domain.h"
 #include "core/ha/failover/runner.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
@@ -69,6 +71,45 @@ void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userd
                 a->is_dry_run = adoption->is_dry_run;
         job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
                   fn, userdata);
+}
+
+/* 1 or 0. The command deletes the definition under the lock; a mistake in the file leaves it. */
+static int was_removed(Job *j, const char *id, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) char *xml = NULL;
+        int r = job_ha_store_lock(j, &s, err) ?: job_ha_definition_read(j, id, &xml, err);
+
+        return r < 0 ? r : !xml && ha_store_find(&s, id) == HA_NONE;
+}
+
+static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Adoption *a = data;
+        int r = a ? was_removed(j, a->guest.id, err) : error_oom(err);
+
+        (void) ret;
+        return r <= 0 ? r : job_domain_do(j, a->guest.name, DOMAIN_AUTOSTART_ON, err);
+}
+
+static void on_given_back(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err && err->code != -ESRCH)
+                log_warning("a former HA guest will not start at a boot: %s", err->text);
+}
+
+void ha_give_back(Core *c, const char *id, const char *name)
+{
+        const HaSection section = { .type = HA_TYPE_VM, .id = (char *) id, .domain = (char *) name };
+        Adoption *a = calloc(1, sizeof(*a));
+
+        if (a && ha_guest_set(&a->guest, &section) < 0)
+                adoption_free(TAKE(a));
+        job_begin(c,
+                  &(JobSpec) {
+                          .name = "autostart", .id = id, .run = give_back_run, .data = a, .free_data = adoption_free },
+                  on_given_back, NULL);
 }
 
 /* --- on the node that adds it */

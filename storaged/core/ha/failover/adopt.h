@@ -18,3 +18,5 @@ typedef struct HaAdoption {
 
 /* Replies {"found", "running", "storages", "memory"}. */
 void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata);
+/* A domain that should run here has left resources.cfg. If a command has removed it, its autostart is turned on. */
+void ha_give_back(Core *c, const char *id, const char *name);

@@ -17,6 +17,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/portable.h"
+#include "core/ha/failover/adopt.h"
 #include "core/ha/failover/fitness.h"
 #include "core/ha/failover/own-node.h"
 #include "core/ha/failover/reach.h"
@@ -126,6 +127,7 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
         r->is_owner = record->owner == s->self;
         r->is_stale |= r->is_managed != is_managed;
         r->is_managed = is_managed;
+        r->is_wanted = section->request == HA_REQUEST_STARTED;
         r->is_stale |= record->order != r->record.order && (r->is_owner || r->pid > 0 || !record->is_guarded);
         if (resident_has_namesake(r)) {
                 const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
@@ -168,6 +170,8 @@ static int update_all(Core *c, HaAgent *a, const HaStore *s)
                 next = LIST_NEXT(r, entry);
                 if (!r->is_removed || r->is_busy || r->n_at_gate > 0)
                         continue;
+                if (resident_is_domain(r) && r->is_owner && r->is_defined && r->is_wanted)
+                        ha_give_back(c, r->guest.id, r->guest.name);
                 definition_forget(c, r->guest.id);
                 resident_free(a, r);
         }

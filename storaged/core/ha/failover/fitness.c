@@ -124,6 +124,10 @@ static void on_event(Core *c, const DutyEvent *e)
         const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
         Resident *r;
 
+        if (c->ha_agent && e->trigger == DUTY_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
+                c->ha_agent->spot_check_usec = 0;
+                duty_want(c, &ha_fitness_duty, 0);
+        }
         if (!c->ha_agent || !file)
                 return;
         LIST_FOREACH (r, &c->ha_agent->residents, entry) {
@@ -137,6 +141,7 @@ static void on_event(Core *c, const DutyEvent *e)
 const Duty ha_fitness_duty = {
         .name = "ha",
         .id = "fitness",
+        .wake_on = DUTY_ON_MEMBERS,
         .files = DUTY_FILES("priv/storaged/ha/guests*"),
         .on_event = on_event,
         .run = run,

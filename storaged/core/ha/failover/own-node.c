@@ -24,7 +24,8 @@
 #include "wire/volname.h"
 
 #define REBOOT_TIMEOUT_S 30
-#define LINGER_USEC (120 * USEC_PER_SEC) /* less than the timeout of storaged-ha-leave.service */
+#define LINGER_USEC (120 * USEC_PER_SEC)
+#define LINGER_MAX_USEC (HA_STOP_TIMEOUT_MAX_S * USEC_PER_SEC) /* less than storaged-ha-leave.service allows */
 #define STANDBY_CHECK_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
@@ -455,7 +456,7 @@ static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
 
 /* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. It may
  * not even have begun yet, because each node polls the UPS by itself. */
-static bool is_vote_needed(Job *j)
+static bool is_vote_needed(Job *j, uint64_t waited_usec)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -472,14 +473,17 @@ static bool is_vote_needed(Job *j)
                 if (!m || !m->is_online || m->is_local || s.nodes[i].state == HA_NODE_LEFT)
                         continue;
                 staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
-                is_any_at_risk |= s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0;
+                if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE && s.nodes[i].watchdog_s > 0)
+                        is_any_at_risk |= waited_usec < LINGER_MAX_USEC;
+                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0)
+                        is_any_at_risk |= waited_usec < LINGER_USEC;
         }
         return is_any_at_risk && staying < membership_get_majority(members);
 }
 
 static int leave(Job *j, HaAgent *a, struct storaged_error *err)
 {
-        const uint64_t deadline = now_usec() + LINGER_USEC;
+        const uint64_t begun_usec = now_usec();
         const Core *c = job_get_core(j);
         unsigned timeout_s;
         int r;
@@ -500,7 +504,7 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
         if (r < 0)
                 job_log(j, "warning: %s", err->text);
         r = job_guard_arm(j, NULL, 0, &timeout_s, err);
-        while (r >= 0 && now_usec() < deadline && is_vote_needed(j))
+        while (r >= 0 && is_vote_needed(j, now_usec() - begun_usec))
                 r = job_sleep(j, POLL_USEC, err);
         return r;
 }

@@ -22,16 +22,6 @@ typedef struct Loss {
         bool has_silent_server; /* to which QEMU itself may be connected */
 } Loss;
 
-typedef struct Suspect {
-        const char *id;
-        HaProfile profile;
-} Suspect;
-
-static void suspect_deinit(Suspect *s)
-{
-        ha_profile_deinit(&s->profile);
-}
-
 static void add_loss(Core *c, const char *storage, Loss *loss)
 {
         const StorageConfig *s = core_find_usable(c, storage, NULL);
@@ -67,13 +57,6 @@ static Loss refresh_storages(Core *c)
                         storage_refresh(c, s, on_refreshed, NULL);
         }
         return loss;
-}
-
-static int load_profile(Core *c, void *data, struct storaged_error *err)
-{
-        Suspect *s = data;
-
-        return ha_profile_load(&c->paths, s->id, &s->profile, err);
 }
 
 static enum ha_reach judge(json_object *reading, const Loss *loss)
@@ -117,13 +100,13 @@ static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_erro
 /* The disks of all guests are read at once, when the first needs that. */
 static int examine(Job *j, const char *id, const Loss *all, bool *has_read, struct storaged_error *err)
 {
-        AUTO(suspect_deinit) Suspect s = { id };
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         Core *c = job_get_core(j);
-        int n = job_aside(j, load_profile, &s, err);
+        int n = job_ha_profile_read(j, id, &profile, err);
         Resident *r = resident_find(c, id);
         Loss loss = { 0 };
 
-        VEC_EACH (storage, &s.profile.storages)
+        VEC_EACH (storage, &profile.storages)
                 add_loss(c, *storage, &loss);
         if (n < 0 || !r || (!loss.has_any && !r->has_lost_storage))
                 return n;

@@ -29,6 +29,7 @@
 #define FIRMWARE_POLL_USEC USEC_PER_SEC /* a boot writes hundreds of times */
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
+#define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
 
 Resident *resident_find(const Core *c, const char *id)
@@ -109,6 +110,13 @@ static bool has_changed(const Resident *r)
         return differs(ha_domain_look(r->core, r->guest.name), &r->synced);
 }
 
+/* As after libvirtd was down when the guest was given to this node. */
+static bool lacks_definition(const Resident *r)
+{
+        return !r->is_defined && r->pid == 0 && r->record.state == HA_STATE_STOPPED &&
+               now_usec() > r->sync_usec + DEFINE_AGAIN_USEC;
+}
+
 bool resident_needs_sync(const Resident *r)
 {
         if (resident_has_namesake(r) || is_libvirt_silent(r))
@@ -117,7 +125,8 @@ bool resident_needs_sync(const Resident *r)
                 return r->is_owner && r->is_managed && r->has_new_config;
         return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
                r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
-               (has_changed(r) || (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
+               (has_changed(r) || lacks_definition(r) ||
+                (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
 
@@ -374,6 +383,7 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
                 r->identity = HA_IDENTITY_UNKNOWN;
         }
         n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
+        r->sync_usec = now_usec();
         if (n < 0)
                 return n;
         r->synced = before;
@@ -507,9 +517,19 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
         return n < 0 ? n : refresh(j, r, err) ?: clean_up(j, r, err);
 }
 
+static unsigned choose_stop_timeout(Job *j, const Resident *r)
+{
+        unsigned own_s;
+
+        if (r->record.stop_timeout_s >= 0)
+                return (unsigned) r->record.stop_timeout_s;
+        own_s = r->guest.runner->get_stop_timeout(j, &r->guest) ?: STOP_TIMEOUT_S;
+        return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
+}
+
 static int stop(Job *j, Resident *r, struct storaged_error *err)
 {
-        unsigned timeout_s = r->record.stop_timeout_s >= 0 ? (unsigned) r->record.stop_timeout_s : STOP_TIMEOUT_S;
+        unsigned timeout_s = choose_stop_timeout(j, r);
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n;
 

@@ -16,6 +16,7 @@ typedef struct Resident {
         HaRecord record;
         char *target; /* the name of record.target */
         bool is_owner, is_managed, is_removed;
+        bool is_wanted;      /* its section asks that it runs */
         bool has_new_config; /* so its profile is outdated */
 
         /* What was found. */
@@ -29,6 +30,7 @@ typedef struct Resident {
         bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
         HaUuid uuid;               /* of the domain with its name */
         enum ha_identity identity; /* a namesake counts as neither defined nor running */
+        uint64_t sync_usec;        /* when a synchronization last ended */
         FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
         StrList firmware;             /* the files with its UEFI variables and TPM state */

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/guest/agent.h"
 #include "core/guest/inventory.h"
 #include "core/guest/overlays.h"
 #include "core/guest/portable.h"
@@ -13,6 +14,9 @@
 #include "core/guest/volumes.h"
 #include "core/ha/store/identity.h"
 #include "core/job/record.h"
+
+#define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
+#define SETTINGS_SIZE_MAX 65536
 
 FsSeen ha_domain_look(const Core *c, const char *name)
 {
@@ -73,6 +77,20 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
+/* It asks for no real domain, which a hook may have locked. One answer serves a series of checks. */
+static int ping(Job *j, struct storaged_error *err)
+{
+        static uint64_t answered_usec;
+        AUTO_JSON *args = json_object_new_object();
+        int r = now_usec() < answered_usec + USEC_PER_SEC
+                        ? 0
+                        : job_libvirt_within(j, PING_USEC, "domain-get", args, NULL, err);
+
+        if (r == -ESRCH)
+                answered_usec = now_usec();
+        return r == -ESRCH ? 0 : r;
+}
+
 static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -80,21 +98,22 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         AUTO_JSON *args = json_object_new_object();
         json_object *shared = json_ensure(args, "shared", json_object_new_array);
         AUTO(freep) char *xml = NULL;
-        int r;
+        int r = ping(j, err);
 
+        (void) name;
+        if (r < 0)
+                return r;
         if (job_ha_definition_read(j, id, &xml, err) < 0)
                 return -ENODATA;
-        if (!xml) { /* its adoption waits for as long as libvirtd counts as silent */
-                r = job_domain_call(j, "domain-get", name, NULL, NULL, err);
-                return r == -ESRCH ? 0 : r;
-        }
+        if (!xml) /* its adoption waits for as long as libvirtd counts as silent */
+                return 0;
         r = json_add_string(args, "xml", xml);
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && storage_config_get(c->config->storages[i], "path"))
                         r = json_push_unique(shared, storage_config_get(c->config->storages[i], "path"));
         r = r < 0 ? error_oom(err) : job_domain_call(j, "fit", NULL, args, NULL, err);
         /* A file on a dead mount concerns only this guest. */
-        if (r == -ETIMEDOUT && job_domain_call(j, "domain-get", name, NULL, NULL, &ignored) != -ETIMEDOUT)
+        if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)
                 return -EIO;
         return r;
 }
@@ -142,11 +161,13 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO_JSON *args = json_object_new_object();
         json_object *tops = json_ensure(args, "tops", json_object_new_object);
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         Published copy = { g->id };
-        int r = job_aside(j, look_at_copy, &copy, err) ?: job_portable_read(j, g->name, &p, err);
+        int r = job_aside(j, look_at_copy, &copy, err) ?: job_ha_profile_read(j, g->id, &profile, err) ?: job_portable_read(j, g->name, &p, err);
 
         if (r >= 0)
-                r = tops ? job_find_newer_overlays(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC, tops, err)
+                r = tops ? job_find_newer_overlays(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC,
+                                                   &profile.scratch, tops, err)
                          : error_oom(err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
@@ -159,6 +180,25 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         return job_domain_do(j, g->name, DOMAIN_START, err);
+}
+
+static unsigned get_stop_timeout(Job *j, const HaGuest *g)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        AUTO(freep) char *path = NULL, *text = NULL;
+        unsigned seconds = 0;
+
+        (void) g;
+        if (str_printf(&path, "%s/etc/default/libvirt-guests", job_get_core(j)->paths.root) < 0 ||
+            fs_read_file(path, SETTINGS_SIZE_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
+                return 0;
+        VEC_EACH (line, &lines) {
+                const char *value = str_skip(*line, "SHUTDOWN_TIMEOUT=");
+
+                if (value)
+                        seconds = (unsigned) strtoul(value + strspn(value, "\"'"), NULL, 10) ?: HA_STOP_TIMEOUT_MAX_S;
+        }
+        return seconds;
 }
 
 static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
@@ -189,6 +229,7 @@ const HaRunner ha_domain_runner = {
         .sync = sync_definition,
         .check_recovery = check_recovery,
         .start = start,
+        .get_stop_timeout = get_stop_timeout,
         .shut_down = shut_down,
         .kill = destroy,
         .undefine = undefine,

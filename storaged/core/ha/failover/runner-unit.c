@@ -173,6 +173,27 @@ static int start(Job *j, const HaGuest *g, struct storaged_error *err)
         return job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
 }
 
+/* systemd prints it like "1min 30s". */
+static unsigned get_stop_timeout(Job *j, const HaGuest *g)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT, parts = STRLIST_INIT;
+        unsigned seconds = 0;
+
+        if (show(j, g, &lines, &(struct storaged_error) STORAGED_ERROR_INIT) < 0 ||
+            strlist_split(&parts, get(&lines, "TimeoutStopUSec="), " ") < 0)
+                return 0;
+        VEC_EACH (part, &parts) {
+                char *unit;
+                unsigned n = (unsigned) strtoul(*part, &unit, 10);
+
+                if (str_eq(unit, "s") || str_eq(unit, "min"))
+                        seconds += str_eq(unit, "s") ? n : 60 * n;
+                else if (!str_ends_with(unit, "s"))
+                        return HA_STOP_TIMEOUT_MAX_S;
+        }
+        return seconds;
+}
+
 static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
 {
         return job_unit(j, "stop", g->name, timeout_s, NULL, err);
@@ -198,6 +219,7 @@ const HaRunner ha_unit_runner = {
         .sync = sync_profile,
         .activate = activate,
         .start = start,
+        .get_stop_timeout = get_stop_timeout,
         .shut_down = shut_down,
         .kill = destroy,
         .clean_up = clean_up,

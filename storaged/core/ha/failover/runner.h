@@ -7,6 +7,8 @@
 #include "core/ha/store/report.h"
 #include "core/ha/store/store.h"
 
+#define HA_STOP_TIMEOUT_MAX_S 3600u
+
 typedef struct HaRunner HaRunner;
 
 /* A copy of a resource's configuration, so that a job may keep it. */
@@ -42,6 +44,8 @@ struct HaRunner {
         /* NULL if a hook does that. `active`: the volumes that a takeover has just activated. */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
+        /* The seconds that it would get for a shutdown without HA; 0: nothing says so. */
+        unsigned (*get_stop_timeout)(Job *j, const HaGuest *g);
         /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */
         int (*shut_down)(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err);
         int (*kill)(Job *j, const HaGuest *g, struct storaged_error *err);

@@ -57,6 +57,10 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
                 jsonw_object_end(b);
         }
         (void) snprintf(text, sizeof(text), "disarmed, resource mode: %s", mode);
+        for (int i = 0; i < v->store.policy.n_nodes; i++)
+                if (v->store.nodes[i].state == HA_NODE_UP && v->store.nodes[i].watchdog_s > 0)
+                        (void) snprintf(text, sizeof(text), "disarming, node '%s' is still armed, resource mode: %s",
+                                        get_node_name(v, i), mode);
         begin_row(b, "fencing", NULL, manager ?: c->node, is_disarmed ? text : armed);
         jsonw_add_string(b, "armed-state", armed);
         jsonw_add_string(b, "resource_mode", is_disarmed ? mode : NULL);

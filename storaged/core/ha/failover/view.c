@@ -15,6 +15,7 @@
 #include "core/guest/policy.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/presence.h"
+#include "core/ha/rules/agent.h"
 #include "core/ha/store/identity.h"
 #include "core/volume/held.h"
 
@@ -131,6 +132,10 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
         }
         if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
                 defined = namesakes;
+        /* While its last node is away, a definition elsewhere may be a leftover. */
+        if (record->owner != HA_NONE && !(answering & ha_node_bit(record->owner)) &&
+            !ha_node_is_confirmed_off(&v->store.nodes[record->owner]))
+                defined = 0;
         found = running ?: have_all_looked ? defined : 0;
         /* A stopped unit is offered by the first node, and by the one that holds its volumes. */
         if (!running && (found & ~held) && str_skip(id, ha_type_names[HA_TYPE_UNIT]))

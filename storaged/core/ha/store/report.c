@@ -41,6 +41,7 @@ static const JsonField profile_fields[] = {
         JSON_UINT(HaProfile, memory, "memory"),
         JSON_BOOL(HaProfile, can_migrate, "can-migrate"),
         JSON_STRING(HaProfile, tie, "tie"),
+        JSON_STRINGS(HaProfile, scratch, "scratch"),
         JSON_UINT(HaProfile, n_optional, "optional"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),
         { 0 },
@@ -102,6 +103,23 @@ int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct stora
 
         ret->is_known = r > 0;
         return r < 0 ? r : 0;
+}
+
+typedef struct Loading {
+        const char *id;
+        HaProfile *profile;
+} Loading;
+
+static int load_profile(Core *c, void *data, struct storaged_error *err)
+{
+        const Loading *l = data;
+
+        return ha_profile_load(&c->paths, l->id, l->profile, err);
+}
+
+int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_error *err)
+{
+        return job_aside(j, load_profile, &(Loading) { id, ret }, err);
 }
 
 static int write_changed(Job *j, enum record_kind kind, const char *name, const JsonField *fields, const void *data,

@@ -45,6 +45,7 @@ typedef struct HaProfile {
         uint64_t n_optional; /* so many, at their end, count only for the proofs */
         StrList volumes;     /* of a domain; a unit has them in its section */
         uint64_t memory;     /* bytes */
+        StrList scratch;     /* the files of the backup that was under way when it last ran */
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;
@@ -62,6 +63,8 @@ const HaReportRow *ha_node_report_find(const HaNodeReport *r, const char *id);
 int ha_node_report_load(const Paths *p, const char *node, HaNodeReport *ret, struct storaged_error *err);
 int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct storaged_error *err);
 
+/* The latter, for a job. */
+int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_error *err);
 /* These write only if the file differs. */
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err);
 int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err);
