@@ -75,16 +75,25 @@ int domain_list_names(const Core *c, const char *top, StrList *ret, struct stora
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't list /%s/libvirt/qemu: %s", top, strerror(-r)) : 0;
 }
 
+char *domain_read_status(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        char *status = NULL;
+
+        if (str_printf(&path, "%s/run/libvirt/qemu/%s.xml", c->paths.root, name) >= 0)
+                (void) fs_read_file(path, STATUS_MAX, &status, NULL);
+        return status;
+}
+
 char *domain_find_status(const Core *c, const char *text)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
         (void) domain_list_names(c, "run", &names, NULL);
         VEC_EACH (name, &names) {
-                AUTO(freep) char *path = NULL, *status = NULL;
+                AUTO(freep) char *status = domain_read_status(c, *name);
 
-                if (str_printf(&path, "%s/run/libvirt/qemu/%s.xml", c->paths.root, *name) >= 0 &&
-                    fs_read_file(path, STATUS_MAX, &status, NULL) >= 0 && strstr(status, text))
+                if (status && strstr(status, text))
                         return TAKE(status);
         }
         return NULL;

@@ -358,7 +358,8 @@ class Outages(Case):
         self.wait_runs("web", self.n3)
         self.assertIn("resource busy", str(self.stored("reports/n2")))
         self.n2.watchdog.chmod(0o600)
-        self.wait(lambda: "watchdog" not in str(self.stored("reports/n2")), "n2 is fit again")
+        self.write_ha("groups.cfg", "group: on-n1\n\tnodes n2\n")
+        self.wait_runs("web", self.n2)
 
     def test_a_damaged_lease_may_be_that_of_any_node(self):
         lease = Path(self.n1.pve, "priv/storaged/leases/shared/damaged")

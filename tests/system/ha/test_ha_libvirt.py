@@ -64,7 +64,7 @@ class Libvirt(LibvirtCase):
         n.virsh("define", xml)
 
     def test_a_guest_with_a_watchdog_is_paused_before_it_is_frozen(self):
-        self.edit(self.n1, "<disk .*</disk>", "<watchdog model='ib700'/>")  # without a volume, n1 is not reset
+        self.edit(self.n1, "<disk .*</disk>", "<watchdog model='ib700' action='pause'/>")  # without a volume, n1 is not reset
         Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nwatchdog-timeout: 10\n")
         self.ha("add", "vm:web")
         self.wait(lambda: self.results(self.n1, "hastart"), "it runs")
@@ -77,6 +77,8 @@ class Libvirt(LibvirtCase):
         for n in self.nodes:
             n.start_network()
         self.wait(lambda: "<domstatus state='running' reason='unpaused'" in self.status(self.n1), "it is resumed")
+        self.n1.virsh("qemu-monitor-command", "web", "--hmp", "o /b 0x443 0xe")  # starts its watchdog
+        self.wait(lambda: "libvirt has halted it" in str(self.n1.d.get("/nodes/n1/problems")), "a halted guest is reported")
 
     def test_what_other_nodes_lack_is_reported_and_uses_no_try(self):
         run("ip", "-n", "n1", "link", "add", "vlan20", "up", "type", "bridge")

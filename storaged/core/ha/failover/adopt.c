@@ -6,6 +6,7 @@
 #include "cluster/membership.h"
 #include "core/guest/domain.h"
 #include "core/ha/failover/runner.h"
+#include "core/job/record.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 
@@ -73,14 +74,17 @@ void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userd
                   fn, userdata);
 }
 
-/* 1 or 0. The command deletes the definition under the lock; a mistake in the file leaves it. */
+/* 1 or 0. The command deletes the record under the lock; a mistake in the file leaves it. */
 static int was_removed(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        AUTO(freep) char *xml = NULL;
-        int r = job_ha_store_lock(j, &s, err) ?: job_ha_definition_read(j, id, &xml, err);
+        AUTO(freep) char *name = NULL;
+        AUTO_JSON *record = NULL;
+        int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_store_lock(j, &s, err);
 
-        return r < 0 ? r : !xml && ha_store_find(&s, id) == HA_NONE;
+        if (r >= 0)
+                r = job_record_read(j, RECORD_HA_GUEST, name, &record, err);
+        return r < 0 ? r : !record && ha_store_find(&s, id) == HA_NONE;
 }
 
 static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

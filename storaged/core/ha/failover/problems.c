@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All of it follows from the records, so every node finds the same, whichever was the manager. */
+/* Nearly all of it follows from the records, so every node finds the same, whichever was the manager. */
 #include "core/ha/failover/problems.h"
 
 #include <inttypes.h>
 
 #include "base/macro.h"
+#include "core/guest/domain.h"
 #include "core/ha/failover/presence.h"
 #include "core/ha/failover/resident.h"
 #include "core/ha/failover/view.h"
@@ -135,6 +136,25 @@ static void check_firmware(Problems *list, const char *id)
                             r->firmware_error);
 }
 
+/* Its definition asks libvirt to keep it like that for an inspection, so it is not restarted. */
+static void check_halted(Problems *list, const char *id)
+{
+        static const char *const states[] = { "<domstatus state='crashed'",
+                                              "<domstatus state='paused' reason='watchdog'",
+                                              "<domstatus state='paused' reason='panicked'" };
+        const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
+        const Resident *r = resident_find(list->core, id);
+        AUTO(freep)
+        char *status =
+                r && resident_is_domain(r) && r->is_wanted && r->pid > 0 ? domain_read_status(list->core, r->guest.name)
+                                                                         : NULL;
+
+        for (size_t i = 0; status && i < ELEMENTSOF(states); i++)
+                if (strstr(status, states[i]))
+                        problem_add(list, &p, "%s should run, and does not: %s", id,
+                                    "libvirt has halted it after a crash: see virsh domstate --reason");
+}
+
 static void check_cluster(Problems *list, const HaView *v)
 {
         const Problem disarmed = { "HA_DISARMED", .object = "ha", .remedy = "run `ha-manager crm-command arm-ha`" };
@@ -151,6 +171,7 @@ static void check_cluster(Problems *list, const HaView *v)
         for (int i = 0; i < v->store.policy.n_resources; i++) {
                 check_resource(list, v, i, d.statuses[i]);
                 check_namesakes(list, v, i);
+                check_halted(list, v->store.policy.resources[i].section->id);
                 check_firmware(list, v->store.policy.resources[i].section->id);
         }
 }

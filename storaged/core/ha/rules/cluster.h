@@ -108,12 +108,13 @@ typedef struct HaRecord {
         uint64_t number;
         uint64_t order; /* changes whenever the owner has something new to do; its report repeats it */
         enum ha_state state;
-        int owner;       /* like the other nodes here, HA_NONE if it is no longer in the cluster */
-        int target;      /* of a move. In `fence`: of a migration, so the guest may run there */
-        int wish;        /* where a command sends it, until that move begins */
-        int home;        /* the node that it left for maintenance */
-        uint64_t boots;  /* the owner's, when the order was given: a start order ends with that boot */
-        HaNodeSet tried; /* where it has failed to start, or to arrive when it had to leave its node */
+        int owner;         /* like the other nodes here, HA_NONE if it is no longer in the cluster */
+        int target;        /* of a move. In `fence`: of a migration, so the guest may run there */
+        int wish;          /* where a command sends it, until that move begins */
+        int home;          /* the node that it left for maintenance */
+        uint64_t boots;    /* the owner's, when the order was given: a start order ends with that boot */
+        HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
+        HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
         unsigned restarts, relocations, failed_moves;
         int stop_timeout_s;  /* of a command; HA_NONE: the default */
         bool is_wish_live;   /* the command was migrate, not relocate */

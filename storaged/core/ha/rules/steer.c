@@ -240,6 +240,7 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         } else if (outcome != HA_OUTCOME_NONE && (unfit || lacks_storage(round->c, i, r->owner))) {
                 /* That is its node's failure, and uses up no try. */
                 r->tried |= unfit;
+                r->lacking |= unfit;
                 ha_round_enter(round, i, HA_STATE_STOPPED, r->owner);
         } else if (outcome == HA_OUTCOME_BLOCKED) {
                 if (has_paused(round, i, START_PAUSE_USEC, 0, HA_REASON_BLOCKED))
@@ -269,6 +270,8 @@ void ha_steer(HaRound *round, int resource)
                 return;
         if (request != HA_REQUEST_STARTED) /* a new request tries these nodes again */
                 r->tried &= ~round->c->facts[resource].unfit;
+        r->tried &= ~(r->lacking & round->placer.online & ~round->c->facts[resource].unfit);
+        r->lacking &= r->tried;
         /* A command that was accepted is carried out, even if HA has been disarmed since. */
         if (r->wish != HA_NONE) {
                 if (is_online && (outcome != HA_OUTCOME_NONE || r->is_queued))

@@ -27,7 +27,7 @@ typedef struct StoredNode {
 typedef struct StoredRecord {
         HaRecord r;
         char *owner, *target, *wish, *home;
-        StrList tried;
+        StrList tried, lacking;
 } StoredRecord;
 
 static const JsonField mode_fields[] = { JSON_ENUM(StoredMode, mode, "mode", ha_mode_names, JSON_REQUIRED), { 0 } };
@@ -61,6 +61,7 @@ static const JsonField record_fields[] = {
         JSON_STRING(StoredRecord, home, "home"),
         JSON_UINT(StoredRecord, r.boots, "boots"),
         JSON_STRINGS(StoredRecord, tried, "tried"),
+        JSON_STRINGS(StoredRecord, lacking, "lacking"),
         JSON_UINT(StoredRecord, r.restarts, "restarts"),
         JSON_UINT(StoredRecord, r.relocations, "relocations"),
         JSON_UINT(StoredRecord, r.failed_moves, "failed-moves"),
@@ -149,6 +150,8 @@ static int load_record(const Paths *p, const HaStore *s, const char *name, HaRec
                 record->home = find_node(s, stored.home);
                 for (size_t i = 0; i < stored.tried.n; i++)
                         record->tried |= ha_node_bit(find_node(s, stored.tried.items[i]));
+                for (size_t i = 0; i < stored.lacking.n; i++)
+                        record->lacking |= ha_node_bit(find_node(s, stored.lacking.items[i]));
         }
         json_struct_deinit(record_fields, &stored);
         return r;
@@ -387,7 +390,7 @@ static char *get_node(const HaStore *s, int node)
 
 static int write_record(Job *j, const HaStore *s, const char *name, const HaRecord *record, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList tried = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList tried = STRLIST_INIT, lacking = STRLIST_INIT;
         StoredRecord stored = { .r = *record,
                                 .owner = get_node(s, record->owner),
                                 .target = get_node(s, record->target),
@@ -395,9 +398,11 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
                                 .home = get_node(s, record->home) };
 
         HA_EACH_NODE (node, record->tried)
-                if (strlist_adds(&tried, s->names.items[node]) < 0)
+                if (strlist_adds(&tried, s->names.items[node]) < 0 ||
+                    (record->lacking & ha_node_bit(node) && strlist_adds(&lacking, s->names.items[node]) < 0))
                         return error_oom(err);
         stored.tried = tried;
+        stored.lacking = lacking;
         return write_struct(j, s, RECORD_HA_GUEST, name, record_fields, &stored, err);
 }
 

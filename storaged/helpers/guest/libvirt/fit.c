@@ -99,16 +99,27 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 
 /* --- the target */
 
-/* An old definition of the same guest is replaced. */
-static int check_names(virConnect *connection, const xmlNode *root, struct storaged_error *err)
+/* 1 if the guest is defined here, else 0. */
+static int check_uuid(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
         AUTO(freep) char *name = get_text(root, "name"), *uuid = get_text(root, "uuid");
-        AUTO(virDomainFreep) virDomain *by_name = virDomainLookupByName(connection, name);
         AUTO(virDomainFreep) virDomain *by_uuid = virDomainLookupByUUIDString(connection, uuid);
 
         if (by_uuid && !str_eq(virDomainGetName(by_uuid), name))
                 return error_set(err, -EEXIST, "guest %s has the same UUID: undefine it", virDomainGetName(by_uuid));
-        if (by_name && !by_uuid)
+        return by_uuid != NULL;
+}
+
+/* An old definition of the same guest is replaced. */
+static int check_names(virConnect *connection, const xmlNode *root, struct storaged_error *err)
+{
+        AUTO(freep) char *name = get_text(root, "name");
+        AUTO(virDomainFreep) virDomain *by_name = virDomainLookupByName(connection, name);
+        int r = check_uuid(connection, root, err);
+
+        if (r < 0)
+                return r;
+        if (by_name && r == 0)
                 return error_set(err, -EEXIST, "another guest has the same name: rename one of them");
         if (by_name && virDomainIsActive(by_name) != 0)
                 return error_set(err, -EEXIST, "a copy of it is active there");
@@ -322,6 +333,8 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
                 r = add_element(args, "cpu", cpu);
         if (r >= 0 && xml_child(xml_child(domain, "memoryBacking"), "hugepages"))
                 r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
+        if (r >= 0)
+                r = check_uuid(connection, domain, err);
         if (r >= 0)
                 r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
         return r < 0 ? r : check_pins(domain, err) ?: check_files(root, doc, json_get(args, "shared"), err);
