@@ -447,6 +447,22 @@ static int bypass_top(Act *a)
         return chain_bypass_top(a->l, arg(a, "volume"), arg(a, "paused-at"), a->err);
 }
 
+static int protect_layers(Act *a)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        return a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err)
+                       ?: chain_protect(a->l, &vol, a->err);
+}
+
+static int check_merge(Act *a)
+{
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        return a->host->parse_volname(a->host->handle, arg(a, "volume") ?: "", &vol, a->err)
+                       ?: chain_check_merge(a->l, &vol, arg(a, "snapshot") ?: "", a->err);
+}
+
 static int link_layers(Act *a)
 {
         return layer_links_make(a->l, arg(a, "volume"), &a->answer, a->err);
@@ -560,6 +576,18 @@ static const struct storaged_property p_volume[] = { { .name = "volume",
                                                        .description = "The volume's name." },
                                                      { 0 } };
 
+static const struct storaged_property p_snapshot[] = {
+        { .name = "volume",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The volume's name." },
+        { .name = "snapshot",
+          .type = STORAGED_PROPERTY_STRING,
+          .flags = STORAGED_PROPERTY_REQUIRED,
+          .description = "The snapshot's name." },
+        { 0 },
+};
+
 static const struct storaged_property p_volumes[] = { { .name = "volumes",
                                                         .type = STORAGED_PROPERTY_STRING,
                                                         .flags = STORAGED_PROPERTY_REQUIRED,
@@ -595,6 +623,8 @@ static const struct {
         { "forget", forget },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
+        { "protect-layers", protect_layers },
+        { "check-merge", check_merge },
         { "wipe", wipe },
         { "reap", reap },
         { "thin-list", list_thin },
@@ -635,6 +665,8 @@ const struct storaged_action lvm_actions[] = {
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
         { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE, room_trim_params },
+        { "protect-layers", "Make the snapshots of an active thin disk read-only.", STORAGE, p_volume },
+        { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         GROUP_ACTIONS,
         FENCING_ACTIONS,
         FENCING_ACTION("fence-register", "Register this node's reservation key on all paths."),

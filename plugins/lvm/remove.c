@@ -372,7 +372,7 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
                 r = template_unseal(l, vol->name, err);
         if (r < 0)
                 return r;
-        chain_unprotect(l, vol);
+        chain_unprotect(l, vol, false);
         (void) template_of(l, vol->name, base);
         if (!is_begun) {
                 chain_drop_unused(l, vol->name);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/blockdev.h"
 #include "common-lvm/owner.h"
 #include "common/chain-step.h"
 #include "common/open-files.h"
@@ -227,6 +228,68 @@ static int survey(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct storag
         return r;
 }
 
+/* --- the kernel's read-only flag */
+
+typedef struct Protection {
+        Lvm *l;
+        OpenFiles open;
+        bool has_open, for_merge;
+        struct storaged_error *err;
+} Protection;
+
+static void set_read_only(const Lvm *l, const char *lv, bool is_read_only)
+{
+        char path[PATH_MAX];
+
+        if (lvm_device_path(l, lv, path, sizeof(path), NULL) == 0)
+                (void) blockdev_set_read_only(path, is_read_only); /* a write that fails for it says so */
+}
+
+static int protect_snapshot(void *userdata, const VgLv *lv, const char *snap)
+{
+        Protection *p = userdata;
+        DmDevice d;
+        int r = dm_lookup(p->l->vg, lv->name, &d, p->err);
+
+        (void) snap;
+        if (r < 0 || !d.exists || d.is_read_only || !thin_is(lv) || vg_has_tag(lv->tags, DELETING_TAG))
+                return r;
+        if (d.n_open > 0) {
+                r = p->has_open ? 0 : open_files_read(&p->open, p->err);
+                p->has_open = true;
+                r = r ?: find_holder(p->l, &p->open, lv->name, p->err);
+        }
+        if (r >= 0 && r != HOLDER_WRITER)
+                set_read_only(p->l, lv->name, true);
+        return MIN(r, 0);
+}
+
+int chain_protect(Lvm *l, STORAGED_VOL, struct storaged_error *err)
+{
+        Protection p = { .l = l, .err = err };
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err) ?: lvm_each_snapshot(l, vol, protect_snapshot, &p);
+
+        open_files_deinit(&p.open);
+        return r;
+}
+
+static int unprotect_snapshot(void *userdata, const VgLv *lv, const char *snap)
+{
+        const Protection *p = userdata;
+        DmDevice d;
+
+        (void) snap;
+        if (dm_lookup(p->l->vg, lv->name, &d, NULL) == 0 && d.is_read_only &&
+            (p->for_merge || lvm_refuse_open(p->l, lv->name, NULL) == 0))
+                set_read_only(p->l, lv->name, false);
+        return 0;
+}
+
+void chain_unprotect(Lvm *l, STORAGED_VOL, bool for_merge)
+{
+        (void) lvm_each_snapshot(l, vol, unprotect_snapshot, &(Protection) { l, .for_merge = for_merge });
+}
+
 /* --- the steps */
 
 static int drop_top(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
@@ -427,6 +490,7 @@ int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *user
                 r = links_need_sound(l, vol, all, err);
         if (r < 0)
                 return r;
+        chain_unprotect(l, vol, false); /* a manager that opens each layer itself may open them for writing */
         row.bytes = all->bytes;
         for (const Link *k = links_of(all, all->on);; k = links_of(all, k->on)) {
                 row.parent = k ? k->snap : NULL;

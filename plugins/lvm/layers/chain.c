@@ -15,7 +15,6 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "base/blockdev.h"
 #include "common/chain-step.h"
 #include "common/qemu-img.h"
 #include "lvm/layers/chain.h"
@@ -499,31 +498,12 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
         return r;
 }
 
-/* An open one is still in use by its guest. */
-static int unprotect_snapshot(void *userdata, const VgLv *lv, const char *snap)
-{
-        Lvm *l = userdata;
-        char path[PATH_MAX];
-        DmDevice d;
-
-        (void) snap;
-        if (dm_lookup(l->vg, lv->name, &d, NULL) == 0 && d.is_read_only && lvm_refuse_open(l, lv->name, NULL) == 0 &&
-            lvm_device_path(l, lv->name, path, sizeof(path), NULL) == 0)
-                (void) blockdev_set_read_only(path, false); /* else the write fails, and says so */
-        return 0;
-}
-
-void chain_unprotect(Lvm *l, STORAGED_VOL)
-{
-        (void) lvm_each_snapshot(l, vol, unprotect_snapshot, l);
-}
-
 int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
         int r;
 
         if (may_write)
-                chain_unprotect(l, vol);
+                chain_unprotect(l, vol, false);
         r = replace_settle(l, vol, may_write, err) ?: settle_overlay(l, vol, may_write, err);
         return r < 0 ? r : chain_settle_steps(l, vol, may_write, err);
 }

@@ -44,5 +44,9 @@ int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, STORAGED_ERR);
 /* Removes what an interrupted snapshot left of a volume that is being removed. */
 void chain_drop_unused(Lvm *l, const char *volume);
-/* The devices of snapshots are read-only below a guest of libvirt. This lifts that once the guest has closed them. */
-void chain_unprotect(Lvm *l, STORAGED_VOL);
+/* The action check-merge: what lvm_prepare_merge() would refuse, whatever room there is. */
+int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, STORAGED_ERR);
+/* The action protect-layers: the devices of thin snapshots become read-only, unless they are open for writing. */
+int chain_protect(Lvm *l, STORAGED_VOL, STORAGED_ERR);
+/* Lifts that, also if libvirt's hook has done it. Those that a guest has open keep it, except `for_merge`. */
+void chain_unprotect(Lvm *l, STORAGED_VOL, bool for_merge);

@@ -274,6 +274,17 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 
+int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
+{
+        AUTO(freep) Links *all = NULL;
+        int r = vg_refresh(&l->state, &l->cmd, l->vg, err) ?: links_read(l, vol, &all, err);
+        Merge m = { .l = l, .vol = vol, .all = all };
+
+        r = r ?: links_find(l, vol, all, snap, &m.snapshot, err);
+        r = r ?: links_need_own(l, vol, all, m.snapshot, err);
+        return r ?: refuse_inner_snapshots(&m, err);
+}
+
 int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
@@ -287,6 +298,7 @@ int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, 
         r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
         if (r != 0)
                 return r;
+        chain_unprotect(m.l, vol, true);
         child = links_above(all, m.snapshot->lv, vol->name);
         r = refuse_inner_snapshots(&m, err) ?: pull_others(&m, child, err);
         return r < 0 || !child ? r : prepare_chain(&m, child, commits, err);

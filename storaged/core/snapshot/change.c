@@ -186,21 +186,20 @@ int change_step(Job *j, Change *c, const ChangeDisk *d, const char *step, const 
                            err);
 }
 
-int change_act(Job *j, const ChangeDisk *d, const char *action, const char *paused_at, json_object **ret,
+int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key, const char *value, json_object **ret,
                struct storaged_error *err)
 {
         const StorageConfig *s = core_find_usable(job_get_core(j), d->storage, err);
-        const struct storaged_pair args[] = { { "volume", d->volname }, { "paused-at", paused_at } };
+        const struct storaged_pair args[] = { { "volume", d->volname }, { key, value } };
 
-        return s ? job_act_here(j, &(ActionCall) { s->type_name, action, d->storage, args, paused_at ? 2 : 1 }, ret,
-                                err)
+        return s ? job_act_here(j, &(ActionCall) { s->type_name, action, d->storage, args, value ? 2 : 1 }, ret, err)
                  : err->code;
 }
 
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = change_act(j, d, LINK_ACTION, NULL, &answer, err);
+        int r = change_act(j, d, LINK_ACTION, NULL, NULL, &answer, err);
 
         if (r < 0)
                 return r;

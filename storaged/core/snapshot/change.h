@@ -68,8 +68,8 @@ int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, jso
 int change_step(Job *j, Change *c, const ChangeDisk *d, const char *step, const char *image,
                 struct storaged_error *err);
 int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err);
-/* An action of the volume's storage. `paused_at` may be NULL. */
-int change_act(Job *j, const ChangeDisk *d, const char *action, const char *paused_at, json_object **ret,
+/* An action of the volume's storage. It gets `key`, unless `value` is NULL. */
+int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key, const char *value, json_object **ret,
                struct storaged_error *err);
 /* Replace d->layers, or only what the guest has open. */
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
@@ -83,6 +83,9 @@ int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, js
 
 /* --- live.c: adds or removes the snapshot under the running guest. Takes `change`. A removal has one disk. */
 int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
+
+/* What can be known of a removal beforehand. */
+int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err);
 
 /* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);

@@ -26,6 +26,11 @@ static int check_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
                          c->id, d->storage, d->volname);
 }
 
+int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
+{
+        return check_disk(j, c, d, err) ?: change_act(j, d, "check-merge", "snapshot", c->name, NULL, err);
+}
+
 /* A guest has one journal, and so one change at a time. */
 static int begin(Job *j, Change *c, struct storaged_error *err)
 {

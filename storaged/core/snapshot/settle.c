@@ -34,7 +34,7 @@ static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *
 
         (void) snprintf(written, sizeof(written), "%" PRIu64, d->layers.written);
         if (c->action == SNAPSHOT_REMOVE && change_tell(j, c, d, "flush-all", &why) >= 0 &&
-            change_act(j, d, "bypass-top", shortens ? written : NULL, NULL, &why) >= 0) {
+            change_act(j, d, "bypass-top", "paused-at", shortens ? written : NULL, NULL, &why) >= 0) {
                 c->lock = cluster_lock_release(c->lock);
                 r = change_resume(j, c, err) ?: change_fault("merge.bypassed", err);
         } else if (why.code < 0) {
@@ -95,6 +95,7 @@ static int unpin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
 
 int settle_finish(Job *j, Change *c, struct storaged_error *err)
 {
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r = 0;
 
         CHANGE_EACH_DISK (d, c) {
@@ -109,6 +110,10 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
         }
         if (r >= 0 && !guest_process_has_ended(c->process, 0))
                 r = change_resume(j, c, err);
+        CHANGE_EACH_DISK (d, c)
+                if (r >= 0 && !c->is_cut_short)
+                        (void) change_act(j, d, "protect-layers", NULL, NULL, NULL,
+                                          &ignored); /* or its next start does */
         return r ?: change_forget(j, c, err);
 }
 

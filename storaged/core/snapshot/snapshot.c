@@ -244,8 +244,11 @@ static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_er
 {
         for (size_t i = 0; i < c->needs.n; i++) {
                 const Need *n = c->needs.items[i];
-                int r = is_on_disk(c, n) && !is_live(j, n) ? call_disk(j, c, i, op, err) : 0;
+                int r = 0;
 
+                if (is_on_disk(c, n))
+                        r = is_live(j, n) ? live_check_removal(j, c->change, &c->change->disks.items[i], err)
+                                          : call_disk(j, c, i, op, err);
                 if (r < 0) {
                         job_log(j, "'%s' has refused, so no disk was changed", n->volid);
                         return r;

@@ -11,8 +11,10 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "core/config/foreign.h"
 #include "core/config/traits.h"
 #include "core/ha/store/fenceable.h"
+#include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
 #include "core/volume/managed.h"
@@ -249,6 +251,20 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
         return r ?: volume_job_void_holds(j, v, err) ?: activation_enter(j, v, step, err);
 }
 
+/* Proxmox VE opens snapshots for writing. A failure must not keep the guest from starting. */
+static int protect_snapshots(Job *j, const VolumeJob *v)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        const struct storaged_pair volume = { "volume", v->volname };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (s && s->type && type_find_action(s->type, "protect-layers") && str_ends_with(v->volname, ".qcow2") &&
+            !json_get(v->args, "reclaim") && !schema_is_beside_pve(v->core->schema) &&
+            job_act_here(j, &(ActionCall) { s->type_name, "protect-layers", v->storage, &volume, 1 }, NULL, &why) < 0)
+                log_warning("the snapshots of '%s' stay writable: %s", v->volid, why.text);
+        return 0;
+}
+
 /* A followed lease with a process has passed to a guest of libvirt, whose hook ends it. */
 static int unfollow(Job *j, VolumeJob *v, struct storaged_error *err)
 {
@@ -323,7 +339,7 @@ int activation_run(Job *j, void *request, json_object **ret, struct storaged_err
             job_store_records(j, v->records, RECORDS_LEASE, v->lock, err) < 0)
                 return err->code;
         if (v->op == &volume_ops[VOLUME_ACTIVATE])
-                return activate(j, v, err);
+                return activate(j, v, err) ?: protect_snapshots(j, v);
         if (v->op == &volume_ops[VOLUME_DEACTIVATE])
                 return deactivate(j, v, err);
         return handover_run(j, v, ret, err);

@@ -8,6 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
+from labguest import GUEST
 from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
 from labthin import PATIENCE
 
@@ -101,6 +102,18 @@ class Live(SnapshotCase):
         guest.kill()
         guest.start(1)
         self.assertEqual(dirty(), [])
+
+    def test_only_a_removal_that_all_disks_accept_writes_to_a_snapshot(self):
+        guest = self.guest(Drive, disks=2)
+        self.snapshot(guest, "add", "s1")
+        self.refused(1, f"""{GUEST} qmp {guest.name} block-commit '{{"device": "virtio0"}}'""", "not writable")
+        guest.kill()
+        self.run_on(1, f"pvesm deactivate {guest.volume}; pvesm activate {guest.volume}; qemu-img snapshot -c inner {guest.disks[1]}")
+        self.refused(1, f"qemu-img commit {guest.disk}", "not writable")
+        guest.start(1)
+        self.refused(1, f"pvesm guest snapshot remove {guest.name} s1", "no disk was changed")
+        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
+        self.stop_and_check(guest)
 
     def test_the_guest_runs_while_lvm_replaces_its_merged_top(self):
         guest = self.guest(Drive)
@@ -426,7 +439,7 @@ class Stopped(SnapshotCase):
     def test_an_activation_gathers_the_bitmaps_that_a_live_snapshot_has_left(self):
         volume, disk, lower = self.alloc(1, 951, "64M"), "/dev/ibm/vm-951-disk-0.qcow2", "/dev/ibm/snap_vm-951-disk-0_first.qcow2"
         self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
-        self.run_on(1, f"""set -e; pvesm snapshot add {volume} first; pvesm activate {volume}
+        self.run_on(1, f"""set -e; pvesm snapshot add {volume} first; pvesm activate {volume}; blockdev --setrw {lower}
             qemu-img bitmap --add {lower} continued; qemu-img bitmap --add {lower} frozen; qemu-io -c 'write 1M 1M' {lower}
             qemu-img bitmap --add {disk} continued; qemu-io -c 'write 5M 1M' {disk}; pvesm activate {volume}""")
         self.assertEqual(re.findall(r"^ *name: (\w+)", self.run_on(1, f"qemu-img info --backing-chain {disk}"), re.M), ["continued"])
