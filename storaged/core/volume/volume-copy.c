@@ -22,7 +22,7 @@
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 typedef struct Copy {
@@ -31,6 +31,7 @@ typedef struct Copy {
         char *node;                            /* that gets the copy; NULL: this one */
         char *stream;                          /* its format */
         bool with_snapshots, allow_rename;
+        bool is_rebuilt; /* to leave its dirty bitmaps behind */
         bool is_local;   /* the importer is a worker here that may read the source itself */
         int out, in;     /* the stream's ends for the two workers */
         CallLock moment; /* the target's, while the importer wants it */
@@ -101,7 +102,7 @@ static int pick_stream(Copy *copy, const Type *from, const Type *to, json_object
 
         if (!f)
                 return error_set(err, -EOPNOTSUPP, "volume of format '%s' can't be copied", format ? format : "?");
-        if (!json_get_string(row, "parent"))
+        if (!json_get_string(row, "parent") && !copy->is_rebuilt)
                 stream = first_taken(f->exports_with_snapshots, to, true);
         copy->with_snapshots = stream != NULL;
         if (!stream)
@@ -138,6 +139,8 @@ static int derive_name(Copy *copy, const Type *from, const Type *to, struct stor
         prefix = !rest ? "" : str_eq(v.format, "subvol") ? "subvol-" : "vm-";
         if (to->naming != STORAGED_NAMING_FILE)
                 r = str_printf(&copy->target_volname, "%s%s", prefix, rest ? rest : v.name);
+        else if (copy->is_rebuilt)
+                r = str_printf(&copy->target_volname, "%u/%s%s.qcow2", v.vmid, prefix, rest ? rest : v.name);
         else
                 r = str_printf(&copy->target_volname, "%u/%s%s.%.*s", v.vmid, prefix, rest ? rest : v.name,
                                (int) strcspn(copy->stream, "+"),
@@ -225,14 +228,28 @@ static int parse_target(Copy *copy, Core *c, struct storaged_error *err)
         return find_target(copy, c, err) ? 0 : err->code;
 }
 
+/* The backups of the copy's guest would find the names of their bitmaps taken. Only the file has internal snapshots. */
+static bool can_shed_bitmaps(Job *j, const Copy *copy, json_object *row)
+{
+        const VolumeCall call = { VOLUME_LIST_SNAPSHOTS, copy->request->storage, copy->request->volname };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *snapshots = NULL;
+
+        return json_get(row, "bitmaps") && json_get(row, "file-size") && !json_get(row, "parent") &&
+               !json_get(row, "image-encrypted") && job_volume(j, &call, &snapshots, &ignored) >= 0 &&
+               json_count_rows(snapshots) == 0;
+}
+
 /* row: what the storage says about the source */
 static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err)
 {
+        const bool is_rebuilt = can_shed_bitmaps(j, copy, row);
         Core *c = job_get_core(j);
         const StorageConfig *from = core_find_usable(c, copy->request->storage, err);
         const StorageConfig *to = from ? find_target(copy, c, err) : NULL;
         int r = to ? node_check_quorum(c, to, err) : err->code;
 
+        copy->is_rebuilt = is_rebuilt;
         if (r >= 0)
                 r = draining_check(c, copy->target_storage, err);
         if (r >= 0)
@@ -245,6 +262,9 @@ static int plan(Job *j, Copy *copy, json_object *row, struct storaged_error *err
         if (r >= 0)
                 job_log(j, "copy to '%s:%s'%s%s as %s", copy->target_storage, copy->target_volname,
                         copy->node ? " on node " : "", copy->node ? copy->node : "", copy->stream);
+        if (r >= 0 && copy->with_snapshots && json_get(row, "bitmaps"))
+                job_log(j, "warning: the copy gets the dirty bitmaps, too: for another guest, run `qemu-img bitmap "
+                           "--remove`");
         return r;
 }
 

@@ -57,6 +57,13 @@ class Bitmaps(DaemonTest):
         self.snapshot("add", "s1")
         self.assertEqual((len(before), self.bitmaps(self.path)), (32, before))
 
+    def test_a_copy_has_none(self):
+        self.d.add_dir("other")
+        self.d.pvesm("copy", self.volume, "other")
+        copy = self.d.path(self.volume.replace("st:", "other:"))
+        run("qemu-img", "compare", self.path, copy)
+        self.assertEqual(self.bitmaps(copy), {})
+
     def test_a_move_says_that_it_ends_them(self):
         self.d.add_dir("other")
         self.assertIn("full one", self.d.pvesm("move", self.volume, "other", "--dry-run").out)
