@@ -21,12 +21,18 @@
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
 #define VIRTIO_VENDOR 0x1af4
-#define QUEUE_SIZE 256
+#define QUEUE_MAX 1024 /* QEMU's versions differ */
 #define POWER_PORT 0x600
 #define BALLAST_BEGIN 0x400000 /* memory that is not zero, so that a migration has something to copy */
 #define BALLAST_END 0x1000000
 
-enum { PORT_FEATURES = 4, PORT_QUEUE_PAGE = 8, PORT_NOTIFY = 16, PORT_STATUS = 18 }; /* of legacy virtio */
+enum {
+        PORT_FEATURES = 4,
+        PORT_QUEUE_PAGE = 8,
+        PORT_QUEUE_SIZE = 12,
+        PORT_NOTIFY = 16,
+        PORT_STATUS = 18
+}; /* of legacy virtio */
 enum { REQUEST_WRITE = 1, REQUEST_FLUSH = 4 };
 enum { HAS_NEXT = 1, DEVICE_WRITES = 2 };
 
@@ -43,13 +49,14 @@ typedef struct Request {
 } Request;
 
 typedef volatile struct Disk {
-        Descriptor descriptors[QUEUE_SIZE];
-        uint16_t offered_flags, n_offered, offered[QUEUE_SIZE];
+        Descriptor descriptors[QUEUE_MAX];
+        uint16_t offered_flags, n_offered, offered[QUEUE_MAX];
         _Alignas(4096) uint16_t used_flags;
         uint16_t n_used;
-        uint64_t used[QUEUE_SIZE + 1];
+        uint64_t used[QUEUE_MAX + 1];
         Request requests[LANES];
-        uint32_t port, incarnation, round;
+        volatile Descriptor *table; /* the last of `descriptors`, because the ring must follow them */
+        uint32_t port, queue_size, incarnation, round;
         enum { ABSENT, WRITING, FLUSHING, FAILED } state;
 } Disk;
 
@@ -129,7 +136,9 @@ static void attach(Disk *d, unsigned index)
         out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* ports and bus master */
         out8(d->port + PORT_STATUS, 3);
         out32(d->port + PORT_FEATURES, 1 << 9); /* flushes; without them, QEMU would write through */
-        out32(d->port + PORT_QUEUE_PAGE, (uintptr_t) d >> 12);
+        d->queue_size = in16(d->port + PORT_QUEUE_SIZE);
+        d->table = d->descriptors + QUEUE_MAX - d->queue_size;
+        out32(d->port + PORT_QUEUE_PAGE, (uintptr_t) d->table >> 12);
         out8(d->port + PORT_STATUS, 7);
         d->incarnation = (uint32_t) __builtin_ia32_rdtsc() % 0x1ffff7;
         d->state = FLUSHING; /* so it reports round 0 before it writes */
@@ -158,10 +167,10 @@ static void offer(Disk *d, unsigned lane, unsigned type)
         r->sector = choose_sector(d, lane);
         for (int i = 0; i < 128; i++)
                 r->data[i] = i % 2 ? d->round : d->incarnation;
-        d->descriptors[first] = (Descriptor) { (uintptr_t) r, 16, HAS_NEXT, type == REQUEST_WRITE ? first + 1 : last };
-        d->descriptors[first + 1] = (Descriptor) { (uintptr_t) r->data, sizeof(r->data), HAS_NEXT, last };
-        d->descriptors[last] = (Descriptor) { (uintptr_t) &r->status, 1, DEVICE_WRITES, 0 };
-        d->offered[d->n_offered % QUEUE_SIZE] = first;
+        d->table[first] = (Descriptor) { (uintptr_t) r, 16, HAS_NEXT, type == REQUEST_WRITE ? first + 1 : last };
+        d->table[first + 1] = (Descriptor) { (uintptr_t) r->data, sizeof(r->data), HAS_NEXT, last };
+        d->table[last] = (Descriptor) { (uintptr_t) &r->status, 1, DEVICE_WRITES, 0 };
+        d->offered[d->n_offered % d->queue_size] = first;
         d->n_offered++;
 }
 
