@@ -230,6 +230,9 @@ class Kill(DaemonTest):
         """What must hold after any death: the operation happened or did not; nothing in between; nothing else changed."""
         what = f"{op} killed at {step}"
         d = self.start_daemon(env={})
+        if "del" in op:
+            wait_until(lambda: not os.listdir(self.root + "/var/lib/storaged/removals"), f"{what}: the removal is finished")
+            self.assertTrue(self.is_done(op, d), what)
         config = d.config_text()
         findings = d.post("/nodes/n1/config/check")
         self.assertEqual(findings["warnings"], [], what)
