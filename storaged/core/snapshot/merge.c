@@ -20,6 +20,7 @@
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
 #define POLL_MAX_USEC (500 * USEC_PER_MSEC)
+#define SILENCE_MAX_USEC (300 * USEC_PER_SEC)
 
 typedef struct Commit {
         Job *job;
@@ -64,13 +65,16 @@ static uint64_t pace_lower_merge(Commit *m)
 static int keep_speed(Commit *m, uint64_t done)
 {
         uint64_t speed = m->is_of_top ? limit_get_rate(m->limit) : pace_lower_merge(m);
+        int r;
 
         if (m->is_of_top && m->first_pass > 0 && done >= m->first_pass)
                 speed = 0;
         if (speed == m->speed)
                 return 0;
-        m->speed = speed;
-        return job_block_job_set_speed(m->job, &m->block_job, speed, &m->status, m->err);
+        r = job_block_job_set_speed(m->job, &m->block_job, speed, &m->status, m->err);
+        if (r >= 0)
+                m->speed = speed;
+        return r;
 }
 
 static int start(Commit *m)
@@ -93,17 +97,32 @@ static int start(Commit *m)
         return r ?: change_fault("merge.started", m->err);
 }
 
+/* 1: it is ready, or has ended. */
+static int look(Commit *m)
+{
+        int r = job_block_job_read(m->job, &m->block_job, &m->status, m->err);
+
+        if (r < 0 || m->status.state == BLOCK_JOB_READY || block_job_has_ended(&m->status))
+                return r < 0 ? r : 1;
+        if (m->first_pass == 0 && m->status.done > 0)
+                m->first_pass = m->status.total;
+        job_progress(m->job, m->status.done, m->status.total);
+        return keep_speed(m, m->status.done);
+}
+
+/* QEMU goes on merging while another client has its monitor, and giving up would spoil the snapshot. */
 static int follow(Commit *m)
 {
-        for (uint64_t pause = POLL_MIN_USEC;; pause = MIN(2 * pause, POLL_MAX_USEC)) {
-                int r = job_block_job_read(m->job, &m->block_job, &m->status, m->err);
+        uint64_t heard = now_usec();
 
-                if (r < 0 || m->status.state == BLOCK_JOB_READY || block_job_has_ended(&m->status))
-                        return r;
-                if (m->first_pass == 0 && m->status.done > 0)
-                        m->first_pass = m->status.total;
-                job_progress(m->job, m->status.done, m->status.total);
-                r = keep_speed(m, m->status.done) ?: job_sleep(m->job, pause, m->err);
+        for (uint64_t pause = POLL_MIN_USEC;; pause = MIN(2 * pause, POLL_MAX_USEC)) {
+                int r = look(m);
+
+                if (r == 0)
+                        heard = now_usec();
+                else if (r != -ETIMEDOUT || now_usec() - heard > SILENCE_MAX_USEC)
+                        return MIN(r, 0);
+                r = job_sleep(m->job, pause, m->err);
                 if (r < 0)
                         return r;
         }

@@ -184,8 +184,11 @@ class Live(SnapshotCase):
         self.run_on(1, f"setsid pvesm guest snapshot remove {guest.name} s1 --bwlimit 1 > /run/command.log 2>&1 < /dev/null &")
         jobs = wait_until(lambda: guest.qmp("query-block-jobs"), "the merge begins", PATIENCE, 1)
         self.assertEqual(jobs[0]["speed"], 1024)
+        self.run_on(1, f"""python3 -c 'import socket, time; s = socket.socket(socket.AF_UNIX); s.connect("/run/{guest.name}.storaged")
+s.recv(1); time.sleep(13)'""")  # longer than storaged waits for one answer
         self.refused(1, f"pvesm snapshot add {guest.volume} s2", "still being changed")
         self.refused(1, f"pvesm move {guest.volume} {self.add_files()}", "snapshots are being changed")
+        self.assertNotIn("can only be removed", self.run_on(1, "cat /run/command.log"))
         tasks = json.loads(self.run_on(1, "pvesm task list --output-format json"))
         self.run_on(1, "pvesm task stop " + next(t["upid"] for t in tasks if t["type"] == "qmdelsnapshot" and t["id"] == guest.name))
         self.wait_settled()
