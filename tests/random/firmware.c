@@ -12,8 +12,10 @@
 #define SLOTS 8192 /* as in model.py */
 #ifdef SPACING     /* sectors from slot to slot */
 #define LANES 4    /* likewise */
+#define WORDS 128
 #else
 #define LANES 32
+#define WORDS 1024 /* a whole subcluster, which QEMU writes at once */
 #endif
 #ifndef TICKS
 #define TICKS 1 /* of rest after each request */
@@ -44,7 +46,7 @@ typedef struct Descriptor {
 
 typedef struct Request {
         uint64_t type, sector;
-        uint32_t data[128];
+        uint32_t data[WORDS];
         uint8_t status;
 } Request;
 
@@ -172,6 +174,10 @@ static void offer(Disk *d, unsigned lane, unsigned type)
         d->table[last] = (Descriptor) { (uintptr_t) &r->status, 1, DEVICE_WRITES, 0 };
         d->offered[d->n_offered % d->queue_size] = first;
         d->n_offered++;
+#ifndef SPACING /* QEMU sorts what it gets at once, so a second attempt would give each write the same cluster again \
+                 */
+        out16(d->port + PORT_NOTIFY, 0);
+#endif
 }
 
 static void advance(Disk *d, unsigned index)

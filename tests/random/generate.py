@@ -48,6 +48,7 @@ def seeded(seed, count, is_lab=False):
 def year(seed, weeks, is_lab):
     """Ordinary use, in which every step must succeed. Chains of files change only while their guest is stopped."""
     rng, steps, kept = random.Random(seed), ["start"], []
+    scope = "" if is_lab else "guest-"  # the lab has time for one disk a month
 
     def change(*texts):
         return texts if is_lab else ("stop", *texts, "start")
@@ -55,10 +56,10 @@ def year(seed, weeks, is_lab):
     for week in range(1, weeks + 1):
         steps += [f"trim {rng.choice('ab')}"] if is_lab else ["overlay", "commit"]
         if week % 4 == 1:
-            kept.append(f"name=w{week}")
-            steps += change(f"guest-snapshot {kept[-1]}")
+            kept.append(f"{rng.choice('aab') if is_lab else ''} name=w{week}")
+            steps += change(f"{scope}snapshot {kept[-1]}")
         if week % 4 == 3 and len(kept) > 2:
-            steps += change(f"guest-merge {kept.pop(rng.choice((0, 0, 1, 2)))}")
+            steps += change(f"{scope}merge {kept.pop(rng.choice((0, 0, 1, 2)))}")
         if week % 4 == 2:
             steps += ["migrate"]
         if week % 4 == 0:
@@ -66,9 +67,9 @@ def year(seed, weeks, is_lab):
         if week % 13 == 7:
             steps += ["power-cut", *["take-over"] * (is_lab and week % 52 == 33), "end", "start"]
         if week % 26 == 10:
-            steps += ["stop", f"guest-rollback {rng.choice(kept) if is_lab else kept[-1]}", "start"]
+            steps += ["stop", f"{scope}rollback {rng.choice(kept) if is_lab else kept[-1]}", "start"]
         steps += ["increment"]
-    steps += [*change(*(f"guest-merge {name}" for name in kept)), "increment", *["trim a", "trim b", "stop", "reclaim a", "reclaim b"] * is_lab]
+    steps += [*change(*(f"{scope}merge {name}" for name in kept)), "increment", *["trim a", "trim b", "stop", "reclaim a", "reclaim b"] * is_lab]
     return History.parse(f"{'qemu qcow2' if is_lab else 'libvirt chain'}: {'; '.join(steps)}")
 
 

@@ -17,7 +17,7 @@ from qemuguest import QemuGuest
 from witness import REPORT, decode
 
 LANES, CLUSTERS = 32, 1 << 23
-DISKS, PAUSES = 10, 20  # QEMU's fault needs a GiB that was never written, so the disks must not get old
+DISKS, PAUSES = 4, 50  # QEMU's fault needs writes both to new tables and to old ones
 
 
 def offset_of(incarnation, number, lane):
@@ -36,7 +36,8 @@ class Pauses(DaemonTest):
         """Returns the guest's last report."""
         serial = Path(self.tmp, "serial")
         guest = QemuGuest(self, self.d, "web", [], more=[
-            "-bios", f"{self.tmp}/firmware", "-serial", f"file:{serial}", "-device", "virtio-blk-pci,drive=disk,addr=0x10",
+            "-bios", f"{self.tmp}/firmware", "-serial", f"file:{serial}",
+            "-device", "virtio-blk-pci,drive=disk,addr=0x10,ioeventfd=off",
             "-drive", f"if=none,id=disk,format=qcow2,cache=none,file.driver=host_device,file.filename={path}"])
         for pause in range(PAUSES, 0, -1):
             guest.wait_state("io-error")
@@ -61,7 +62,7 @@ class Pauses(DaemonTest):
         kit.make_firmware(self.tmp)
         self.d.add_dir("st")
         self.d.pvesm("guest", "policy", "set", "--auto", "0")  # it would resume the guest before the extension
-        self.lun, path = f"{self.tmp}/lun", self.d.path(self.d.alloc("st", format="qcow2"))
+        self.lun, path = "/run/lun", self.d.path(self.d.alloc("st", format="qcow2"))
         Path(self.lun).write_bytes(bytes(MiB))
         self.device = run("losetup", "--find", "--show", self.lun).out.strip()
         self.addCleanup(run, "losetup", "--detach", self.device)
