@@ -9,7 +9,6 @@
 #include "wire/traits.h"
 
 #define BUFFER_BYTES (16u << 20) /* as in QEMU */
-#define GENTLE_BUFFER_BYTES (2u << 20)
 #define POLL_USEC (100 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
 
@@ -28,7 +27,7 @@ const MirrorDriver *mirror_find_driver(enum guest_owner owner)
  */
 uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle)
 {
-        return is_guest_idle || limit_get_requested(m->limit) == 0 ? BUFFER_BYTES : GENTLE_BUFFER_BYTES;
+        return is_guest_idle || limit_get_requested(m->limit) == 0 ? BUFFER_BYTES : MIRROR_GENTLE_BUFFER_BYTES;
 }
 
 static uint64_t get_speed(const Move *m)

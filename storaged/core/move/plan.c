@@ -387,12 +387,18 @@ static bool mirror_fills_holes(const Plan *p)
                !(owner == GUEST_QEMU && is_readable);
 }
 
+/* libvirt's mirror has written its first buffer by the time that the driver turns the detection on. */
+static bool detects_zeroes_late(const Plan *p)
+{
+        return p->use->guest.owner == GUEST_LIBVIRT && str_eq(p->format, "qcow2") && !p->use->disk.has_zero_detection;
+}
+
 /* Proxmox VE gives a target the disk's settings since it uses -blockdev, with which drives have no name. */
 static bool mirror_detects_zeroes(const Plan *p)
 {
         enum guest_owner owner = p->use->guest.owner;
 
-        if (owner == GUEST_LIBVIRT && str_eq(p->format, "qcow2"))
+        if (detects_zeroes_late(p))
                 return true;
         return owner == GUEST_QEMU || p->use->disk.has_zero_detection || (owner == GUEST_PVE && !p->use->disk.device);
 }
@@ -457,6 +463,8 @@ static bool check_space(Plan *p)
         /* Clusters that were preallocated count as data, although they are holes in the file. */
         if (is_thin && p->is_running && !mirror_detects_zeroes(p))
                 p->needed = MAX(p->needed, MIN(p->stat->size, p->stat->file_size + p->source->base_used));
+        if (is_thin && p->is_running && detects_zeroes_late(p) && p->needed < p->stat->size)
+                p->needed = MIN(p->stat->size, p->needed + MIRROR_GENTLE_BUFFER_BYTES);
         if (is_preallocated(p) || (p->is_running && mirror_fills_holes(p))) {
                 p->needed = MAX(p->needed, p->stat->size);
                 is_known = true;

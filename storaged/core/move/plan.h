@@ -6,6 +6,8 @@
 #include "core/move/source.h"
 #include "wire/json-struct.h"
 
+#define MIRROR_GENTLE_BUFFER_BYTES (2u << 20)
+
 enum move_obstacle {
         OBSTACLE_NONE,
         OBSTACLE_CHANGED, /* it has moved before, and was written since */

@@ -242,7 +242,7 @@ static void space_depends_on_who_copies(void **state)
         } cases[] = {
                 { PREALLOCATED, 10 },
                 { PREALLOCATED "," RUNS("qemu", ""), 10 },
-                { PREALLOCATED "," RUNS("libvirt", "'unmaps':1"), 10 },
+                { PREALLOCATED "," RUNS("libvirt", "'unmaps':1"), 12 },
                 { PREALLOCATED "," RUNS("libvirt", "'unmaps':1,'detect-zeroes':1"), 10 },
                 { PREALLOCATED "," RUNS("pve", "'device':'drive-scsi0'"), 100 },
                 { PREALLOCATED "," RUNS("pve", ""), 10 },
