@@ -278,6 +278,7 @@ int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata,
 {
         Lvm *l = self;
         HolderRows h = { l->host->node, fn, userdata, 0 };
+        const VgLv *lv;
         DmDevice d = { 0 };
         int r = dm_lookup(l->vg, vol->name, &d, err);
 
@@ -285,6 +286,8 @@ int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata,
                 r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (d.is_error)
                 r = 0; /* the storage is missing, but the kernel's information is enough */
+        if (r == 0 && !d.exists && vol->vmid == 0)
+                return vg_reload(&l->state, &l->cmd, l->vg, err) ?: lvm_find(l, vol->name, &lv, err);
         if (r < 0 || !d.exists)
                 return r;
         r = dm_each_opener(d.minor, give_holder, &h);

@@ -161,6 +161,17 @@ static int deactivate_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct st
         return r == 0 ? lvm_each_snapshot(l, vol, drop_link, &w) : r;
 }
 
+/* An LV that was named by hand stays as its administrator has activated it. Its lease alone keeps other guests away. */
+static int activate_loose(Lvm *l, const char *name, struct storaged_error *err)
+{
+        DmDevice d = { 0 };
+        int r = dm_lookup(l->vg, name, &d, err);
+
+        if (r < 0 || (d.exists && !d.is_error && (vg_is_shared(&l->state) || d.n_open > 0)))
+                return r;
+        return lvm_activate(l, name, STORAGED_ACTIVATION_SHARED, err);
+}
+
 int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -170,6 +181,8 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
 
         if (r < 0)
                 return r;
+        if (vol->vmid == 0)
+                return activate_loose(l, vol->name, err);
         if (vol->is_base && !snap)
                 return template_hold(l, vol->name, err);
         if (snap)

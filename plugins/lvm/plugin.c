@@ -372,7 +372,7 @@ static const struct storaged_field form[] = {
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
         .flags = STORAGED_TRAIT_SECTOR_SIZES | STORAGED_TRAIT_CHAIN_ONLY | STORAGED_TRAIT_GROUP_LOCKS |
-                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ACTIVATION_LOCKS,
+                 STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ACTIVATION_LOCKS | STORAGED_TRAIT_LOOSE_FILES,
         .location = "/dev/{vgname}",
         .source = "vgname thinpool",
         .revoke_remedy = "unmap the LUNs from that node on the array",

@@ -109,6 +109,8 @@ int rbdstore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_
         r = store_open(s, err);
         if (r >= 0)
                 r = image_open_whole(s, vol->name, snap, IMAGE_READ, &image, err);
+        if (vol->vmid == 0) /* named by hand: its guest may be arriving from a node that takes no lease for it */
+                return r;
         if (r >= 0 && !snap && mode == STORAGED_ACTIVATION_EXCLUSIVE)
                 r = wait_unused(s, image, vol->name, false, err);
         if (r >= 0)

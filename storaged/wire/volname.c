@@ -159,13 +159,29 @@ static bool parse_loose(const char *volname, struct storaged_volname *ret)
         return true;
 }
 
+/* The layers of snapshots, volumes that are being wiped and sanlock's volume are no guest's disks. */
+static bool parse_loose_device(enum storaged_naming naming, const char *volname, struct storaged_volname *ret)
+{
+        static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.+-";
+        size_t n = strspn(volname, allowed);
+
+        if ((naming != STORAGED_NAMING_LVM && naming != STORAGED_NAMING_RBD) || volname[n] || n > 127 ||
+            strchr(".+-", volname[0]) || str_skip(volname, "snap_vm-") || str_skip(volname, "del-vm-") ||
+            str_eq(volname, "lvmlock") || volname_parse(naming, volname, ret, NULL) >= 0)
+                return false;
+        *ret = (struct storaged_volname) { sizeof(*ret), STORAGED_CONTENT_IMAGES, .format = "raw" };
+        set_name(ret->volname, volname, n);
+        set_name(ret->name, volname, n);
+        return true;
+}
+
 int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                          struct storaged_error *err)
 {
         const char *extension = strrchr(volname, '.');
         AUTO(freep) char *as_raw = NULL;
 
-        if (naming == STORAGED_NAMING_FILE && parse_loose(volname, ret))
+        if (naming == STORAGED_NAMING_FILE ? parse_loose(volname, ret) : parse_loose_device(naming, volname, ret))
                 return VOLNAME_E_LEASE_ONLY;
         if (naming != STORAGED_NAMING_FILE || !is_digit(volname[0]) || !extension || !extension[1] ||
             strchr(extension, '/') || format_from_string(extension + 1) || str_printf(&as_raw, "%s.raw", volname) < 0 ||

@@ -40,8 +40,9 @@ bool volid_is_loose(const char *volid);
 
 enum { VOLNAME_E_LEASE_ONLY = 1 };
 /*
- * As volname_parse(), for leases. It also accepts a loose file, and one in a guest's directory whose extension is no
- * format, as in libvirt's overlays: VOLNAME_E_LEASE_ONLY. Such a file can have a lease, but is no volume otherwise.
+ * As volname_parse(), for leases. It also accepts a loose file, one in a guest's directory whose extension is no
+ * format, as in libvirt's overlays, and an LV or RBD image that was named by hand: VOLNAME_E_LEASE_ONLY. Such a disk
+ * can have a lease, but is no volume otherwise.
  */
 int volname_parse_leased(enum storaged_naming naming, const char *volname, struct storaged_volname *ret,
                          struct storaged_error *err);

@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         } else {
                 assert(err.code == -EINVAL && err.text[0] != '\0');
         }
-        if (volname_parse_leased(STORAGED_NAMING_FILE, name, &v, NULL) >= 0)
+        if (volname_parse_leased((enum storaged_naming)(data[0] % 10), name, &v, NULL) >= 0)
                 check_safe(v.volname);
         assert(volname_next_disk(100, "vm", "", (const char *const *) &name, 1, disk, sizeof(disk), &err) == 0);
         assert(strcmp(disk, name) != 0);

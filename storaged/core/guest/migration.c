@@ -111,13 +111,11 @@ static int check_reachable(Job *j, Check *c, struct storaged_error *err)
         const NodeCall call = { .node = c->target,
                                 .method = "GET",
                                 .path = { "storage", c->storage, "content", c->volid } };
-        const NodeCall for_overlay = {
+        const NodeCall for_loose = {
                 c->target, "GET", { "storage", c->storage, "holders" }, { { "volume", c->volid } }
         };
-        const bool is_overlay =
-                volid_is_loose(c->volid) || (need_may_be_overlay(c->disk) && volid_is_overlay(c->volid));
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_node_call(j, is_overlay ? &for_overlay : &call, NULL, &why);
+        int r = job_node_call(j, volume_is_lease_only(job_get_core(j), c->volid) ? &for_loose : &call, NULL, &why);
 
         return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
 }

@@ -145,7 +145,7 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
                 r = paths_of_storage(&c->paths, location, &top);
         for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
                 r = add_place(places, s, top, &content_dirs[i], may_hang);
-        if (r >= 0 && has_loose_files(s))
+        if (r >= 0 && is_tree && has_loose_files(s))
                 r = add_place(places, s, top, &loose_files, may_hang);
         if (r >= 0 && !is_tree)
                 r = add_place(places, s, top, NULL, may_hang);

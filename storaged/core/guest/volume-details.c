@@ -166,7 +166,7 @@ static const char *find_id_on(const Need *n, const char *storage)
         return volid_is_on(n->volid, storage) ? n->volid : NULL;
 }
 
-static int add_use(json_object *rows, const char *volid, const Guest *g, const Need *n)
+static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const Need *n)
 {
         const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
         json_object *row = json_push_object(rows);
@@ -177,6 +177,7 @@ static int add_use(json_object *rows, const char *volid, const Guest *g, const N
             json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||
             json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
             json_add_bool01(row, "open", need_is_in_use(g, n)) < 0 ||
+            (volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
             (str_eq(g->state, "io-error") && json_add_bool01(row, "io-error", true) < 0))
                 return -ENOMEM;
         return json_add_string(row, "state", state);
@@ -195,7 +196,7 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
                 GUEST_EACH_NEED (n, g) {
                         const char *volid = find_id_on(n, storage);
 
-                        if (volid && add_use(rows, volid, g, n) < 0)
+                        if (volid && add_use(job_get_core(j), rows, volid, g, n) < 0)
                                 return error_oom(err);
                 }
         *ret = TAKE(rows);

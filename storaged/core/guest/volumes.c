@@ -65,7 +65,7 @@ bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease)
         const char *volname;
         const StorageConfig *s =
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
-        int r = s && s->type ? volname_parse_leased(s->type->naming, volname, &name, NULL) : -ENOENT;
+        int r = s && s->type ? volume_parse_leased(s, volname, &name, NULL) : -ENOENT;
 
         return r == 0 || (r == VOLNAME_E_LEASE_ONLY && lease != NEED_LEASE_READ && s->is_shared &&
                           core_find_usable(c, storage, NULL));
@@ -88,6 +88,8 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
         if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
                 return error_oom(err);
         v = &all->items[all->n - 1];
+        /* The name alone does not prove that it is ours: another Ceph cluster may have a pool of the same name. */
+        v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
         v->volid = TAKE(volid);
         v->is_backing = n->role == NEED_BACKING;
         return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;

@@ -158,7 +158,7 @@ static int check(Core *core, const VolumeCall *call, const ClaimOptions *o, Clai
 {
         const StorageConfig *s = core_find_usable(core, volume_get_storage(core, call), err);
         struct storaged_volname name;
-        int r = s ? volname_parse_leased(s->type->naming, call->volname, &name, err) : err->code;
+        int r = s ? volume_parse_leased(s, call->volname, &name, err) : err->code;
 
         if (r < 0)
                 return r;

@@ -63,7 +63,8 @@ static int call_plugin(Job *j, VolumeJob *v, const char *mode, json_object **ret
         if (!s)
                 return err->code;
         is_native = type_has_op(s->type, mode ? SCHEMA_OP_ACTIVATE_VOLUME : SCHEMA_OP_DEACTIVATE_VOLUME);
-        if (v->is_lease_only || (!is_native && (!mode || !type_has_op(s->type, SCHEMA_OP_STAT))))
+        if (v->is_lease_only ? !mode || !is_native || s->type->naming == STORAGED_NAMING_FILE
+                             : !is_native && (!mode || !type_has_op(s->type, SCHEMA_OP_STAT)))
                 return 0;
         r = activation_call(j, v, as, is_native ? as->name : "stat",
                             TEXTS("volume", v->volname, "snapshot", json_get_string(v->args, "snapshot"), "mode", mode),
@@ -309,19 +310,21 @@ static int list_holders(Job *j, VolumeJob *v, json_object **ret, struct storaged
         return 0;
 }
 
-/* Only its file tells the name of an overlay from a mistyped volume. */
-static int check_overlay_name(Job *j, VolumeJob *v, struct storaged_error *err)
+/* Only the storage can tell a disk that was named by hand from a mistyped volume. */
+static int check_loose_name(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         struct storaged_volname name;
         AUTO_JSON *holders = NULL;
+        const StorageConfig *s;
 
         if (lease_is_held(&v->records->lease) || v->records->ticket.state != TICKET_NONE ||
             list_holders(j, v, &holders, &why) != -ENOENT)
                 return 0;
-        if (str_skip(v->volname, VOLNAME_LOOSE))
+        s = core_find_usable(v->core, v->storage, NULL);
+        if (!s || str_skip(v->volname, VOLNAME_LOOSE))
                 return error_set(err, -ENOENT, "%s", why.text);
-        return volname_parse(STORAGED_NAMING_FILE, v->volname, &name, err);
+        return volname_parse(s->type->naming, v->volname, &name, err);
 }
 
 int activation_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -329,7 +332,7 @@ int activation_run(Job *j, void *request, json_object **ret, struct storaged_err
         VolumeJob *v = request;
         const Lease *lease = &v->records->lease;
 
-        if (v->is_lease_only && check_overlay_name(j, v, err) < 0)
+        if (v->is_lease_only && check_loose_name(j, v, err) < 0)
                 return err->code;
         if (v->op == &volume_ops[VOLUME_HOLDERS])
                 return list_holders(j, v, ret, err);

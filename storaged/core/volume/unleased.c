@@ -112,7 +112,7 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         char vg[128];
         int r;
 
-        if (!unleased_can_be_active(v->core, s))
+        if (v->is_lease_only || !unleased_can_be_active(v->core, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
         r = job_aside(j, load_fenced, (void *) &fenced, err)

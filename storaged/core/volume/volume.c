@@ -602,6 +602,26 @@ static void attributes_begin(VolumeJob *j)
 
 /* --- the beginning */
 
+int volume_parse_leased(const StorageConfig *s, const char *volname, struct storaged_volname *ret,
+                        struct storaged_error *err)
+{
+        bool is_loose = s->type->naming != STORAGED_NAMING_FILE || str_skip(volname, VOLNAME_LOOSE);
+
+        return is_loose && !storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES)
+                       ? volname_parse(s->type->naming, volname, ret, err)
+                       : volname_parse_leased(s->type->naming, volname, ret, err);
+}
+
+bool volume_is_lease_only(const Core *c, const char *volid)
+{
+        struct storaged_volname name;
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s = volid_split(volid, id, &volname, NULL) < 0 ? NULL : config_find(c->config, id);
+
+        return s && s->type && volume_parse_leased(s, volname, &name, NULL) == VOLNAME_E_LEASE_ONLY;
+}
+
 static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storaged_error *err)
 {
         struct storaged_volname name;
@@ -611,10 +631,8 @@ static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storag
                 return 0;
         if (!j->volname[0])
                 return error_set_param(err, -EINVAL, "volume", "no volume was given");
-        r = volume_op_has(j->op, OP_LEASED) &&
-                            (!str_skip(j->volname, VOLNAME_LOOSE) || storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES))
-                    ? volname_parse_leased(s->type->naming, j->volname, &name, err)
-                    : volname_parse(s->type->naming, j->volname, &name, err);
+        r = volume_op_has(j->op, OP_LEASED) ? volume_parse_leased(s, j->volname, &name, err)
+                                            : volname_parse(s->type->naming, j->volname, &name, err);
         j->is_lease_only = r == VOLNAME_E_LEASE_ONLY;
         if (r < 0)
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");

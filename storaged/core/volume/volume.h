@@ -2,6 +2,7 @@
 #pragma once
 /* Operations on volumes: this room decides whether, when and where they run; the plugin carries them out. */
 #include "core/core.h"
+#include "wire/volname.h"
 
 enum volume_op {
         VOLUME_LIST, /* args: contents?, vmid? */
@@ -72,6 +73,10 @@ int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storage
 /* Until hold_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
 int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
                           struct storaged_error *err);
+/* volname_parse_leased(), as far as the storage's type supports it. */
+int volume_parse_leased(const StorageConfig *s, const char *volname, struct storaged_volname *ret,
+                        struct storaged_error *err);
+bool volume_is_lease_only(const Core *c, const char *volid);
 /* Only for a new snapshot: other tools may have given other names. */
 int volume_check_snapshot_name(const char *name, struct storaged_error *err);
 

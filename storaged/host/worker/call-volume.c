@@ -128,6 +128,14 @@ static int call_add_client(Call *c, STORAGED_VOL)
         return strbuf_error(c->reply);
 }
 
+static int get_leased(Call *c, struct storaged_volname *ret)
+{
+        const char *volname = NULL;
+
+        return args_string(c->args, "volume", &volname, c->err)
+                       ?: volname_parse_leased(c->ops->naming, volname, ret, c->err);
+}
+
 int call_activate_volume(Call *c)
 {
         struct storaged_volname vol;
@@ -135,7 +143,7 @@ int call_activate_volume(Call *c)
         uint32_t mode = 0;
         int r;
 
-        r = call_volume(c, &vol);
+        r = get_leased(c, &vol);
         if (r >= 0)
                 r = args_snapshot(c->args, false, &snap, c->err);
         if (r >= 0)
@@ -169,14 +177,6 @@ static int holder_row(void *userdata, const struct storaged_holder *h)
         call_add_int(b, "exclusive", h->is_exclusive);
         jsonw_object_end(b);
         return strbuf_error(b);
-}
-
-static int get_leased(Call *c, struct storaged_volname *ret)
-{
-        const char *volname = NULL;
-
-        return args_string(c->args, "volume", &volname, c->err)
-                       ?: volname_parse_leased(c->ops->naming, volname, ret, c->err);
 }
 
 int call_holders(Call *c)

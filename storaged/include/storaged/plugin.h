@@ -405,6 +405,8 @@ enum storaged_trait {
         /*
          * With STORAGED_TRAIT_CONTENT_DIRS: a guest's disk anywhere else below `location` gets a lease, as file/PATH.
          * Only `holders` and `fence` see such a name: as an image without a VMID, whose `name` is PATH.
+         * With the naming of LVM or RBD: so does a disk of any other name. `activate_volume` and `get_client` see it,
+         * too. It is never deactivated, because others may rely on its device.
          */
         STORAGED_TRAIT_LOOSE_FILES = 1 << 12,
 };

@@ -43,6 +43,20 @@ class Devices(SnapshotCase):
             self.run_on(n, f"virsh destroy clone{n}")
         self.run_on(2, "pvesm activate ibm:vm-900-disk-0")
 
+    def test_a_volume_that_was_named_by_hand(self):
+        self.run_on(1, "lvcreate -y -L 16M -n web01 ibm && lvchange -an ibm/web01")
+        for n, name in (1, "web01"), (2, "twin"):
+            self.define(n, name, "<disk type='block'><driver type='raw' cache='none'/><source dev='/dev/ibm/web01'/><target dev='vda'/></disk>")
+        self.addCleanup(self.on, 2, "virsh destroy web01")
+        self.run_on(1, "virsh start web01 --paused")
+        self.refused(2, "virsh start twin", "n1")
+        self.refused(2, "pvesm activate ibm:web02", "invalid volume name")
+        self.run_on(2, "virsh undefine twin")
+        self.run_on(1, "pvesm guest migrate web01 n2 --online")
+        self.refused(1, "pvesm activate ibm:web01", "n2")
+        self.run_on(2, "virsh destroy web01 && test -b /dev/ibm/web01")
+        self.run_on(1, "pvesm activate ibm:web01 && pvesm deactivate ibm:web01")
+
     def test_an_unplugged_volume_goes_to_the_node_that_asks(self):
         volume, lease = "ibm:vm-901-disk-0", f"{RECORDS}/leases/ibm/vm-901-disk-0"
         self.define(1, "web")

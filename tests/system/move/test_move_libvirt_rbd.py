@@ -29,6 +29,23 @@ class Rbd(WithLibvirt, CephTest):
         self.assertNotIn("<auth", self.stored())
         self.power_off(volid)
 
+    def test_an_image_that_was_named_by_hand(self):
+        self.add_rbd(pool="rbd")
+        self.power_off(self.boot(self.volid))
+        name = self.move(self.volid, "kube", delete=1).split(":")[1]
+        self.python(f"rbd.RBD().rename(io('rbd'), '{name}', 'web01')")
+        pathlib.Path(self.tmp, "web.xml").write_text(self.stored().replace(name, "web01"))
+        self.virsh("define", self.tmp + "/web.xml")
+        self.virsh("start", "web")
+        self.guest.writes()
+        self.assertIn('"client"', pathlib.Path(self.root, "etc/pve/priv/storaged/leases/kube/web01").read_text())
+        self.assertIn("kube:web01", self.d.pvesm("guest", "list").out)
+        self.assertEqual([(use["volid"], use["loose"]) for use in self.d.get("/nodes/n1/storage/kube/uses")], [("kube:web01", 1)])
+        self.assertIn("invalid volume name", self.d.pvesm("activate", "kube:web02", check=False).err)
+        self.assertNotEqual(self.d.pvesm("deactivate", "kube:web01", check=False).rc, 0)
+        self.virsh("destroy", "web")
+        self.assertFalse(self.is_leased("kube:web01"))
+
     def test_a_target_that_libvirt_cannot_open_is_refused(self):
         self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
         self.add_rbd("space", "rbd", namespace="site")

@@ -109,6 +109,12 @@ export const t = catalogue({
     '这里没有您有权查看的内容',
     'Тут немає нічого, що вам дозволено бачити',
   ],
+  looseDisks: [
+    'Disks that were named by hand: {count}',
+    'Von Hand benannte Disks: {count}',
+    '手动命名的磁盘：{count}',
+    'Диски, названі вручну: {count}',
+  ],
   hiddenHint: [
     'Disks and backups are listed only for the guests that you may manage.',
     'Disks und Backups werden nur für Gäste aufgeführt, die Sie verwalten dürfen.',

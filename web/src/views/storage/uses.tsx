@@ -29,7 +29,8 @@ export function useUses({ route, isWorking, storage }: Site) {
             ({ volid }) => volid,
           )
         : undefined;
-    return { error, away, of: ({ volid }: Volume) => byVolume && (byVolume.get(volid) ?? []) };
+    const loose = data?.filter((use) => use.loose && use.current && use.role === 'disk') ?? [];
+    return { error, away, loose, of: ({ volid }: Volume) => byVolume && (byVolume.get(volid) ?? []) };
   }, [data, error, away]);
 }
 

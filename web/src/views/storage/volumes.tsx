@@ -21,7 +21,7 @@ import { type Site, useVolumes } from './site';
 import { useSnapshotCounts, useVolumesWithSnapshots } from './snapshot-counts';
 import { t } from './texts';
 import { UploadDialog, uploadKinds } from './upload-dialog';
-import { ownerOf, type Uses, useUses } from './uses';
+import { ownerOf, tellUse, type Uses, useUses } from './uses';
 import { useVolumeActions } from './volume-actions';
 import { VolumeDetails } from './volume-details';
 
@@ -40,6 +40,18 @@ function Orphans({ orphans }: { orphans: Volume[] }) {
     </Button>
   );
 }
+
+const LooseDisks = ({ uses: { loose } }: { uses: Uses }) =>
+  loose.length > 0 && (
+    <details>
+      <summary>{t('looseDisks', { count: loose.length })}</summary>
+      {loose.map((use) => (
+        <div key={`${use.node} ${use.volid} ${tellUse(use)}`}>
+          <code>{use.volid}</code> {tellUse(use)}
+        </div>
+      ))}
+    </details>
+  );
 
 interface TableProps {
   site: Site;
@@ -102,6 +114,7 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
   return (
     <>
       <QueryError error={error ?? failure} />
+      {tab === 'volumes' && <LooseDisks uses={uses} />}
       {count !== 0 && (
         <FilterBar label={t('filter')} placeholder={t('filterHint')}>
           {kind === 'backup' && <PruneButton site={site} />}
