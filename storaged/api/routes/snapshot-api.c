@@ -73,7 +73,7 @@ void volume_handle_live(Request *r)
         AUTO(freep) char *volid = make_volid(r);
 
         if (volid && !params_get_bool(&r->params, "reclaim", false)) /* Proxmox VE talks to its guests itself */
-                snapshot_ask_if_live(r->core, volid, on_known_if_live, r);
+                snapshot_ask_if_live(r->core, volid, r->route->op == VOLUME_RESIZE, on_known_if_live, r);
         else
                 handle_without_guest(r);
 }

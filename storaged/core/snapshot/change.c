@@ -31,6 +31,8 @@ static const JsonField fields[] = {
         JSON_TREE(Change, process, "process", JSON_REQUIRED),
         JSON_STRUCTS(Change, disks, "disks", disk_fields, JSON_REQUIRED),
         JSON_BOOL(Change, has_paused, "paused"),
+        JSON_BOOL(Change, may_be_frozen, "frozen"),
+        JSON_BOOL(Change, is_in_place, "in-place"),
         JSON_STRING(Change, child_name, "child"),
         JSON_STRING(Change, child_link, "child-link"),
         JSON_STRING(Change, child_file, "child-file"),
@@ -285,4 +287,31 @@ int change_resume(Job *j, Change *c, struct storaged_error *err)
                 return r;
         c->has_paused = false;
         return change_save(j, c, err);
+}
+
+int change_freeze(Job *j, Change *c, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r;
+
+        if (c->guest.owner != GUEST_LIBVIRT)
+                return 0;
+        c->may_be_frozen = true;
+        r = change_save(j, c, err)
+                    ?: change_ask(j, c, c->disks.items, "freeze", json_object_new_object(), &answer, err);
+        if (r >= 0)
+                c->may_be_frozen = c->is_frozen = json_get(answer, "frozen");
+        return r;
+}
+
+/* A guest that has rebooted may have no agent any more, so only the first failure counts. */
+int change_thaw(Job *j, Change *c, struct storaged_error *err)
+{
+        int r = c->may_be_frozen ? change_ask(j, c, c->disks.items, "thaw", TEXTS("frozen", c->is_frozen ? "1" : NULL),
+                                              NULL, err)
+                                 : 0;
+
+        c->is_frozen = false;
+        c->may_be_frozen = r < 0;
+        return r;
 }

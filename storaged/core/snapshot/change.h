@@ -33,10 +33,13 @@ typedef struct Change {
         json_object *process; /* the guest, as JSON */
         VEC(ChangeDisk) disks;
         bool has_paused;                            /* we have to resume the guest */
+        bool may_be_frozen;                         /* we have to thaw it */
+        bool is_in_place;                           /* in-place.c */
         char *child_name, *child_link, *child_file; /* the newer snapshot that is being merged into this one; or NULL */
         /* Not in the journal: */
         Guest guest;
         GuestControl control;
+        bool is_frozen;    /* for certain */
         bool is_cut_short; /* the guest has ended, or has lost a disk */
         ClusterLock *lock; /* of the volume, for the next call to it; or NULL */
 } Change;
@@ -75,6 +78,9 @@ int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key,
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
 int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
 int change_pause(Job *j, Change *c, struct storaged_error *err);
+/* By the guest's agent, if it has one. */
+int change_freeze(Job *j, Change *c, struct storaged_error *err);
+int change_thaw(Job *j, Change *c, struct storaged_error *err);
 /* Only if we have paused it. */
 int change_resume(Job *j, Change *c, struct storaged_error *err);
 /* Pauses the guest, to make it LAYERS_PINNED or LAYERS_BY_PATH. Takes `args`: further ones of "pin". */
@@ -86,6 +92,16 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 
 /* What can be known of a removal beforehand. */
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err);
+
+/* --- in-place.c: the same for disks without chains */
+bool in_place_is_possible(const Core *core, const Need *n);
+/* Whether QEMU has to make the change, rather than the storage. */
+bool in_place_is_file(const Core *core, const ChangeDisk *d);
+/* -EBUSY during a move or a migration. */
+int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err);
+/* Takes `change`. */
+int in_place_add(Job *j, Change *change, struct storaged_error *err);
+int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
 /* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);

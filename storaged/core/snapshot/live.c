@@ -75,7 +75,8 @@ static int add_snapshot(Job *j, Change *c, struct storaged_error *err)
 
         CHANGE_EACH_DISK (d, c)
                 r = r ?: add_overlay(j, c, d, json_ensure(args, "disks", json_object_new_array), err);
-        r = r ?: change_ask(j, c, c->disks.items, "push", TAKE(args), NULL, err);
+        r = r ?: change_freeze(j, c, err) ?: change_ask(j, c, c->disks.items, "push", TAKE(args), NULL, err);
+        r = r ?: change_thaw(j, c, err);
         r = r ?: change_fault("snap.switched", err);
         if (r >= 0)
                 settle_space(j, c, c->name);

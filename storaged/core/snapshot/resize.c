@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Enlarges a qcow2 disk under its running guest. The storage allows the size first; QEMU then changes the image. */
+/* Enlarges a disk under its running guest. The storage allows the size first; QEMU then changes the image. */
 #include "core/snapshot/change.h"
 
 #include <storaged/plugin.h>
@@ -30,7 +30,34 @@ static void update_config(Job *j, const Change *c, const char *volid, uint64_t s
                 job_log(j, "WARN: the size in the guest's configuration is not updated: %s", why.text);
 }
 
-int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
+static int read_size(Job *j, Change *c, uint64_t *ret, struct storaged_error *err)
+{
+        AUTO_JSON *stat = NULL;
+        int r = change_call(j, c, c->disks.items, VOLUME_STAT, json_object_new_object(), &stat, err);
+
+        *ret = json_get_uint(stat, "size", 0);
+        return r;
+}
+
+/* QEMU enlarges a file itself. Any other volume grows beneath it, perhaps by more than was asked for. */
+static int resize_in_place(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const ChangeDisk *d = c->disks.items;
+        uint64_t size = 0;
+        int r = change_hold(job_get_core(j), c, err) ?: in_place_check(j, d, err) ?: read_size(j, c, &size, err);
+
+        size = request->size + (request->is_relative ? size : 0);
+        if (r < 0 || in_place_is_file(job_get_core(j), d))
+                return r ?: change_ask(j, c, d, "resize", with_size(json_object_new_object(), size), NULL, err);
+        r = change_call(j, c, d, VOLUME_RESIZE, with_size(json_object_new_object(), size), NULL, err);
+        if (r >= 0 && (read_size(j, c, &size, &why) < 0 ||
+                       change_ask(j, c, d, "resize", with_size(json_object_new_object(), size), NULL, &why) < 0))
+                job_log(j, "WARN: the guest sees the new size at its next start: %s", why.text);
+        return r;
+}
+
+static int resize_chain(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *chain = NULL;
@@ -52,4 +79,10 @@ int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storage
         else if (request->updates_guest && c->guest.vmid > 0 && c->guest.owner != GUEST_LIBVIRT)
                 update_config(j, c, request->volid, size);
         return r;
+}
+
+int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
+{
+        return (change_can_be_live(job_get_core(j), request->volid) ? resize_chain : resize_in_place)(j, c, request,
+                                                                                                      err);
 }

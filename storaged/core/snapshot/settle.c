@@ -99,7 +99,7 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
         int r = 0;
 
         CHANGE_EACH_DISK (d, c) {
-                if (r < 0 || c->guest.owner != GUEST_LIBVIRT)
+                if (r < 0 || c->guest.owner != GUEST_LIBVIRT || c->is_in_place)
                         break;
                 r = guest_process_has_ended(c->process, 0) ? 0 : unpin_disk(j, c, d, err);
                 if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
@@ -109,9 +109,9 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
                 }
         }
         if (r >= 0 && !guest_process_has_ended(c->process, 0))
-                r = change_resume(j, c, err);
+                r = change_resume(j, c, err) ?: change_thaw(j, c, err);
         CHANGE_EACH_DISK (d, c)
-                if (r >= 0 && !c->is_cut_short)
+                if (r >= 0 && !c->is_cut_short && !c->is_in_place)
                         (void) change_act(j, d, "protect-layers", NULL, NULL, NULL,
                                           &ignored); /* or its next start does */
         return r ?: change_forget(j, c, err);
@@ -121,6 +121,10 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
 {
         int r = 0;
 
+        if (c->is_in_place)
+                return settle_finish(j, c, err);
+        if (!c->has_paused) /* it need not wait for the storage; settle_finish() tries again */
+                (void) change_thaw(j, c, &(struct storaged_error) STORAGED_ERROR_INIT);
         CHANGE_EACH_DISK (d, c) {
                 if (r >= 0 && !guest_process_has_ended(c->process, 0))
                         r = settle_disk(j, c, d, c->lock, err);

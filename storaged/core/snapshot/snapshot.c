@@ -2,6 +2,7 @@
 /* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
 #include "core/snapshot/change.h"
 
+#include "core/guest/definitions.h"
 #include "core/guest/guest.h"
 #include "core/guest/inventory.h"
 #include "core/volume/removal.h"
@@ -104,8 +105,11 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
                 return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
         if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
                 return "is an overlay: wait for the end of the backup, or merge it";
-        if (is_new && c->found->is_running && !is_live(j, n))
-                return "is not an attached qcow2 volume on LVM: stop the guest, or move the disk";
+        if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), n))
+                return "can't have a snapshot while the guest runs: stop the guest, or move the disk";
+        if (is_new && c->needs.n > 0 && is_live(j, n) != is_live(j, c->needs.items[0]))
+                return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
+                       "storage";
         if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
                 return NULL;
         INVENTORY_EACH (other, &c->inventory)
@@ -239,6 +243,13 @@ static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct sto
         return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
 }
 
+/* Whether its snapshots are inside a file that QEMU has open. */
+static bool is_inside(const Job *j, const Command *c, size_t i)
+{
+        return in_place_is_possible(job_get_core(j), c->needs.items[i]) &&
+               in_place_is_file(job_get_core(j), &c->change->disks.items[i]);
+}
+
 /* Neither a rollback nor a removal can be undone, so every disk has to accept it before the first one changes. */
 static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
 {
@@ -246,7 +257,7 @@ static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_er
                 const Need *n = c->needs.items[i];
                 int r = 0;
 
-                if (is_on_disk(c, n))
+                if (is_on_disk(c, n) && !is_inside(j, c, i))
                         r = is_live(j, n) ? live_check_removal(j, c->change, &c->change->disks.items[i], err)
                                           : call_disk(j, c, i, op, err);
                 if (r < 0) {
@@ -295,6 +306,8 @@ static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error 
                 return r;
         if (c->guest)
                 job_log(j, "removing it from '%s'", n->volid);
+        if (is_inside(j, c, i))
+                return in_place_remove(j, c->change, d, err);
         if (!is_live(j, n))
                 return change_call(j, c->change, d, VOLUME_DELETE_SNAPSHOT,
                                    json_with(TEXTS("snapshot", c->name), "bwlimit",
@@ -336,6 +349,8 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
+        if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->needs.items[0]))
+                return in_place_add(j, TAKE(c->change), err);
         if (c->request.action == SNAPSHOT_ADD)
                 return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
         return remove_from_all(j, c, err);
@@ -383,18 +398,30 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
 
 /* --- questions */
 
+/* Whether libvirt can give the guest a new size of the volume. */
+static bool can_be_told(const Guest *g, const char *volid)
+{
+        const Need *n = guest_find_drive(g, volid);
+
+        return g->owner == GUEST_LIBVIRT && !g->problem && !g->pinned && g->pid > 0 && n && n->is_attached &&
+               need_is_unshared(n) && !n->pinned && str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
+}
+
 static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
         int r = find_guest(j, c, err);
 
-        *ret = json_object_new_boolean(c->found != NULL);
+        *ret = json_object_new_boolean(
+                c->found && (change_can_be_live(job_get_core(j), c->volid) || can_be_told(c->found, c->volid)));
         return r;
 }
 
-void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdata)
+void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata)
 {
-        if (change_can_be_live(c, volid))
+        char file[DEFINITION_PATH_SIZE];
+
+        if (change_can_be_live(c, volid) || (is_resize && definitions_find(c, file)))
                 command_begin(c, &(SnapshotRequest) { .volid = volid },
                               (JobSpec) { .name = "find-guest", .run = run_if_live }, fn, userdata);
         else

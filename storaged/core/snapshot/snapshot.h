@@ -19,7 +19,7 @@ typedef struct SnapshotRequest {
 /* Copies the request. Replies with a UPID, or with the list. The guest must be on this node. */
 void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata);
 /* Replies with true if the volume's snapshots are for snapshot_start(), because a guest of this node runs on it. */
-void snapshot_ask_if_live(Core *c, const char *volid, reply_fn fn, void *userdata);
+void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata);
 /* Replies with {"node"} of the guest. */
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 

@@ -344,6 +344,15 @@ static int op_push(Stack *s)
         return r ?: execute(s, "transaction", TAKE(args), NULL);
 }
 
+static int op_inside(Stack *s)
+{
+        return read_disk(s)
+                       ?: execute(s,
+                                  json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                                              : "blockdev-snapshot-internal-sync",
+                                  TEXTS("device", get_name(s->top), "name", json_get_string(s->args, "name")), NULL);
+}
+
 static int op_resize(Stack *s)
 {
         return read_disk(s)
@@ -547,9 +556,9 @@ int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object 
                 int (*run)(Stack *s);
 
         } ops[] = {
-                { "check", op_check },   { "show", op_show },   { "pin", op_pin },     { "push", op_push },
-                { "commit", op_commit }, { "tidy", op_tidy },   { "flush", op_flush }, { "flush-all", op_flush_all },
-                { "resize", op_resize }, { "carry", op_carry },
+                { "check", op_check },         { "inside", op_inside }, { "show", op_show },   { "pin", op_pin },
+                { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },   { "flush", op_flush },
+                { "flush-all", op_flush_all }, { "resize", op_resize }, { "carry", op_carry },
         };
         AUTO(stack_deinit) Stack s = { .qmp = q, .pid = pid, .args = args, .ret = ret, .err = err };
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""pvesm guest export, start and stop, with a libvirt guest that writes."""
+"""pvesm guest export, snapshot, start and stop, with a libvirt guest that writes."""
 import os
 import pathlib
 import sys
@@ -57,6 +57,42 @@ class Export(WithLibvirt, DaemonTest):
         self.start_daemon()
         wait_until(lambda: not self.is_in_backup(), "the next storaged has ended the backup")
         self.assertEqual({os.path.splitext(name)[1] for name in os.listdir(self.backup)}, {".partial"})
+        self.guest.writes()
+
+
+@unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")
+class InPlace(WithLibvirt, DaemonTest):
+    def setUp(self):
+        super().setUp()
+        self.d.pvesm("move", self.volid, "two", "--format", "qcow2")
+        self.volid, self.second = self.d.volids("two")[0], self.d.alloc("two", 100, format="qcow2", size="16M")
+        self.boot(self.volid, self.second)
+
+    def snapshot(self, verb, *name, check=True):
+        return self.d.pvesm("guest", "snapshot", verb, "web", *name, check=check)
+
+    def test_snapshots_and_a_larger_disk(self):
+        self.d.pvesm("resize", self.second, "+16M")
+        self.assertIn(str(32 << 20), self.virsh("domblkinfo", "web", "vdb"))
+        self.assertIn("can't be shrunk", self.d.pvesm("resize", self.second, "8M", check=False).err)
+        confirmed = self.guest.confirmed()
+        for verb, name in ("add", "first"), ("add", "second"), ("remove", "second"):
+            self.snapshot(verb, name)
+            self.guest.writes()
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "snap.paused=kill"})
+        self.snapshot("add", "third", check=False)
+        self.assertEqual(self.virsh("domstate", "web"), "paused")
+        self.d.kill()
+        self.start_daemon()
+        self.guest.writes()
+        self.assertEqual([(s["name"], s["complete"]) for s in self.snapshot("list", "--output-format", "json").json], [("first", 1)])
+        self.d.pvesm("guest", "stop", "web")
+        latest = self.read(self.volid)
+        self.snapshot("rollback", "first")
+        self.assertNotEqual(self.read(self.volid), latest)
+        self.has_all(self.volid, confirmed, self.data)
+        self.d.pvesm("guest", "start", "web")
         self.guest.writes()
 
 

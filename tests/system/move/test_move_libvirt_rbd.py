@@ -46,6 +46,20 @@ class Rbd(WithLibvirt, CephTest):
         self.virsh("destroy", "web")
         self.assertFalse(self.is_leased("kube:web01"))
 
+    def test_a_running_guest_is_enlarged_snapshotted_and_exported(self):
+        self.add_rbd()
+        volid = self.move(self.boot(self.volid), "kube")
+        self.d.pvesm("resize", volid, "64M")
+        self.assertIn(str(64 << 20), self.virsh("domblkinfo", "web", "vda"))
+        self.d.pvesm("guest", "snapshot", "add", "web", "monday")
+        self.assertIn("monday", self.d.pvesm("snapshot", "list", volid).out)
+        self.guest.writes()
+        pathlib.Path(self.root, "var/lib/libvirt/images").mkdir()
+        self.d.pvesm("guest", "export", "web", self.tmp + "/backup")
+        self.virsh("destroy", "web")
+        self.virsh("create", self.tmp + "/backup/domain.xml")
+        self.guest.writes()
+
     def test_a_target_that_libvirt_cannot_open_is_refused(self):
         self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
         self.add_rbd("space", "rbd", namespace="site")

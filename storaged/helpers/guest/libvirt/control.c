@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/control.h"
 
+#include <libvirt/virterror.h>
+
 #include "base/str.h"
 #include "wire/json-build.h"
 
@@ -26,7 +28,11 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
 
 bool control_freeze(virDomain *domain)
 {
-        return virDomainFSFreeze(domain, NULL, 0, 0) > 0;
+        if (virDomainFSFreeze(domain, NULL, 0, 0) >= 0)
+                return true;
+        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* it may yet do so */
+                (void) virDomainFSThaw(domain, NULL, 0, 0);
+        return false;
 }
 
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)

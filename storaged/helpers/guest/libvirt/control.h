@@ -6,7 +6,7 @@
 
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err);
-/* Whether the guest's agent has frozen its file systems. Call control_thaw() in any case: it may do so late. */
+/* Whether the guest's agent has frozen its file systems for us. */
 bool control_freeze(virDomain *domain);
-/* A failure counts only if it `is_frozen`. */
+/* A failure counts only if it `is_frozen` for certain. */
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err);

@@ -212,7 +212,8 @@ static int op_begin(const Export *x)
                 return r ?: -ENOMEM;
         is_frozen = control_freeze(x->domain);
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
-        r = control_thaw(x->domain, is_frozen, x->err) ?: r;
+        if (is_frozen)
+                r = control_thaw(x->domain, true, x->err) ?: r;
         *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
         return r;
 }

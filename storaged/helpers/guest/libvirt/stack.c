@@ -20,6 +20,7 @@
 #include "base/macro.h"
 #include "base/proc.h"
 #include "helpers/guest/libvirt/block-job.h"
+#include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/place.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
@@ -297,8 +298,34 @@ static int op_push(Stack *s)
         return r;
 }
 
+static int op_freeze(Stack *s)
+{
+        return (*s->ret = TEXTS("frozen", control_freeze(s->domain) ? "1" : NULL)) ? 0 : -ENOMEM;
+}
+
+static int op_thaw(Stack *s)
+{
+        return control_thaw(s->domain, json_get(s->args, "frozen"), s->err);
+}
+
+/* libvirt's own internal snapshots of a running guest always include its memory. */
+static int op_inside(Stack *s)
+{
+        char node[NODE_SIZE];
+
+        return read_disk(s)
+                       ?: domain_run_qmp(s->domain,
+                                         json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                                                     : "blockdev-snapshot-internal-sync",
+                                         TEXTS("device", name_node(s->top, "format", node), "name",
+                                               json_get_string(s->args, "name")),
+                                         NULL, s->err);
+}
+
 static int op_resize(Stack *s)
 {
+        if ((read_size(s, s->disk) ?: UINT64_MAX) > json_get_uint(s->args, "size", 0))
+                return error_set(s->err, -EINVAL, "its disk %s is larger than that, and can't be shrunk", s->disk);
         return check_call(s,
                           virDomainBlockResize(s->domain, s->disk, json_get_uint(s->args, "size", 0),
                                                VIR_DOMAIN_BLOCK_RESIZE_BYTES),
@@ -522,7 +549,8 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 const char *name;
                 int (*run)(Stack *s);
         } ops[] = {
-                { "check", op_check },         { "show", op_show },     { "pin", op_pin },
+                { "check", op_check },         { "inside", op_inside }, { "freeze", op_freeze },
+                { "thaw", op_thaw },           { "show", op_show },     { "pin", op_pin },
                 { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
                 { "flush-all", op_flush_all }, { "resize", op_resize }, { "thin-copy", op_thin_copy },
         };

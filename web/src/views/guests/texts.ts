@@ -45,10 +45,10 @@ export const t = catalogue({
     'Знімок охоплює всі доступні для запису диски {name}.',
   ],
   liveSnapshotHelp: [
-    'The snapshot has all writable disks of {name} at one instant, as after a power cut. Memory is not saved. While the guest runs, its disks must be qcow2 volumes on LVM.',
-    'Der Snapshot hält alle beschreibbaren Disks von {name} zugleich fest, wie nach einem Stromausfall. Der Arbeitsspeicher wird nicht gesichert. Solange der Gast läuft, müssen seine Disks qcow2-Volumes auf LVM sein.',
-    '快照保存 {name} 所有可写磁盘在同一时刻的状态，如同断电之后。不保存内存。客户机运行时，其磁盘必须是 LVM 上的 qcow2 卷。',
-    'Знімок фіксує всі доступні для запису диски {name} одночасно, як після вимкнення живлення. Пам’ять не зберігається. Поки машина працює, її диски мають бути томами qcow2 на LVM.',
+    'The snapshot has all writable disks of {name} at one instant, as after a power cut. Memory is not saved.',
+    'Der Snapshot hält alle beschreibbaren Disks von {name} zugleich fest, wie nach einem Stromausfall. Der Arbeitsspeicher wird nicht gesichert.',
+    '快照保存 {name} 所有可写磁盘在同一时刻的状态，如同断电之后。不保存内存。',
+    'Знімок фіксує всі доступні для запису диски {name} одночасно, як після вимкнення живлення. Пам’ять не зберігається.',
   ],
   rollBackHelp: [
     'All that {name} has written to its disks since {since} is lost.',
