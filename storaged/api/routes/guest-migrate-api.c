@@ -41,6 +41,7 @@ static MigrationRequest read_request(const Request *r, const char *guest, bool i
                                     .user = r->user,
                                     .is_online = is_online,
                                     .is_forced = params_get_bool(&r->params, "force", false),
+                                    .with_local_disks = params_get_bool(&r->params, "with-local-disks", false),
                                     .has_bwlimit = request_get(r, "bwlimit"),
                                     .bwlimit_kib = (uint64_t) params_get_int(&r->params, "bwlimit", 0) };
 }
@@ -51,7 +52,7 @@ static void migrate_one(Request *r, const char *guest)
 
         if (request_get(r, "targetstorage"))
                 request_fail_status(r, 400, "targetstorage",
-                                    "a migration copies no disks: use 'pvesm move' to put them on a shared storage");
+                                    "a migration keeps each disk's storage: use 'pvesm move' to change it");
         else
                 migration_start(r->core, &request, request_on_reply, r);
 }
@@ -66,7 +67,8 @@ static void migrate_all(Request *r)
 
 static void get_preconditions(Request *r, const char *guest)
 {
-        preconditions_get(r->core, guest, request_get(r, "target"), request_on_reply, r);
+        preconditions_get(r->core, guest, request_get(r, "target"),
+                          params_get_bool(&r->params, "with-local-disks", false), request_on_reply, r);
 }
 
 static void handle_one(Request *r)
@@ -117,7 +119,7 @@ static const char *const types[] = { "secure", "insecure", NULL };
                   .description = "Bandwidth limit in KiB/s; 0: none; default: as in datacenter.cfg." },              \
                 { .name = "with-local-disks",                                                                        \
                   .type = PARAM_BOOLEAN,                                                                             \
-                  .description = "Has no effect: a guest with local disks is refused." }
+                  .description = "Take a running guest's local volumes along, encrypted." }
 
 static const ParamSpec one_params[] = {
         COMMON_PARAMS,
@@ -127,12 +129,13 @@ static const ParamSpec one_params[] = {
           .flags = PARAM_ROOT,
           .description = "Also if it uses devices of its node." },
         { .name = "with-conntrack-state", .type = PARAM_BOOLEAN, .description = "Has no effect." },
-        { .name = "targetstorage", .description = "Is refused: a migration copies no disks." },
+        { .name = "targetstorage", .description = "Is refused: a disk stays on the storage of the same id." },
         { 0 },
 };
 
 static const ParamSpec precondition_params[] = {
         { .name = "target", .type = PARAM_NAME, .max_length = 63, .description = "Only this node." },
+        { .name = "with-local-disks", .type = PARAM_BOOLEAN, .description = "If its local volumes go along." },
         { 0 },
 };
 

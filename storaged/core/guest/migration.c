@@ -210,14 +210,16 @@ static const char *check_disk(Job *j, Check *c, const Need *disk, struct storage
         return NULL;
 }
 
-int job_migrate_check_disks(Job *j, const Guest *g, const char *target, struct storaged_error *err)
+int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
+                            struct storaged_error *err)
 {
         Check c = { .target = (char *) target, .guest = g, .source = g->node };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
 
         GUEST_EACH_NEED (disk, g)
-                if (r >= 0 && need_is_drive(disk) && check_disk(j, &c, disk, &why))
+                if (r >= 0 && need_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
+                    check_disk(j, &c, disk, &why))
                         r = error_set(err, why.code, "disk %s: %s", disk->slot, why.text);
         VEC_DEINIT(&c.proofs);
         return r;

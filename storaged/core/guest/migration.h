@@ -9,7 +9,8 @@
  */
 void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata);
 /* The same for a guest of this node, which need not run. Fails with the first disk that does not allow it. */
-int job_migrate_check_disks(Job *j, const Guest *g, const char *target, struct storaged_error *err);
+int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
+                            struct storaged_error *err);
 /* Pure. Fails unless the disk's lease can be handed to `target`. */
 int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v, const char *target,
                         struct storaged_error *err);

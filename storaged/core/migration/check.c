@@ -5,6 +5,7 @@
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
 #include "core/guest/volumes.h"
+#include "core/migration/local-disks.h"
 #include "core/migration/parts.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
@@ -145,6 +146,7 @@ int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest 
 int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
                               struct storaged_error *err)
 {
+        AUTO(strlist_deinit) StrList copied = STRLIST_INIT;
         Core *c = job_get_core(j);
         int r = migration_check_target(c, request->target, err) ?: check_owner(g, request, err);
 
@@ -152,8 +154,10 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
                 r = migration_check_alone(c, g->name, err);
         if (r >= 0)
                 r = check_release(j, request->target, err);
+        if (r >= 0 && request->with_local_disks)
+                r = job_local_disks_collect(j, g, ret, &copied, err);
         if (r >= 0)
-                r = job_migrate_check_disks(j, g, request->target, err);
+                r = job_migrate_check_disks(j, g, request->target, &copied, err);
         if (r >= 0)
                 r = fill_journal(j, g, request->target, ret, err);
         if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)

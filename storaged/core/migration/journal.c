@@ -10,6 +10,19 @@ static const char *const states[MIGRATION_STATE_MAX] = {
         "sending", "handing", "aborting", "restoring", "waiting", "resuming", "committing", "settling", "taken",
 };
 
+static const JsonField disk_fields[] = {
+        JSON_STRING(LocalDisk, slot, "slot", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, format, "format", JSON_REQUIRED),
+        JSON_UINT(LocalDisk, vmid, "vmid"),
+        JSON_UINT(LocalDisk, size, "size"),
+        JSON_UINT(LocalDisk, needed, "needed"),
+        JSON_STRING(LocalDisk, from, "from", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, from_path, "from-path", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, to, "to"),
+        JSON_STRING(LocalDisk, to_path, "to-path"),
+        { 0 },
+};
+
 static const JsonField fields[] = {
         JSON_CHARS(Migration, id, "id", JSON_REQUIRED),
         JSON_ENUM(Migration, state, "state", states, JSON_REQUIRED),
@@ -25,6 +38,7 @@ static const JsonField fields[] = {
         JSON_STRING(Migration, xml, "xml"),
         JSON_TREE(Migration, checkpoints, "checkpoints"),
         JSON_STRINGS(Migration, volumes, "volumes", JSON_ALWAYS),
+        JSON_STRUCTS(Migration, disks, "disks", disk_fields),
         { 0 },
 };
 

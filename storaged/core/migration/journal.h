@@ -25,6 +25,14 @@ enum migration_state {
         MIGRATION_STATE_MAX,
 };
 
+/* local-disks.h */
+typedef struct LocalDisk {
+        char *slot, *format;
+        uint64_t vmid, size, needed;
+        char *from, *from_path;
+        char *to, *to_path; /* only on the target */
+} LocalDisk;
+
 typedef struct Migration {
         char id[MIGRATION_ID_SIZE];
         enum migration_state state;
@@ -37,6 +45,7 @@ typedef struct Migration {
         char *xml;                /* its definition */
         json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
         StrList volumes;          /* those with tickets */
+        VEC(LocalDisk) disks;
 } Migration;
 
 typedef VEC(Migration) Migrations;

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/config/config.h"
 #include "core/guest/control.h"
 #include "core/volume/records.h"
 #include "core/migration/rules.h"
@@ -110,16 +111,29 @@ int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error 
         return r;
 }
 
+const StorageConfig *migration_find_storage(const Core *c, const char *volid)
+{
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid && volid_split(volid, id, &volname, NULL) >= 0 ? config_find(c->config, id) : NULL;
+}
+
+int job_migration_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
+                       struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *owned = args;
+        const VolumeCall call = { op, storage, str_skip(strchrnul(volid, ':'), ":"), owned,
+                                  .is_part = op == VOLUME_ALLOC || op == VOLUME_FREE };
+
+        return storage && owned ? job_volume(j, &call, ret, err) : error_oom(err);
+}
+
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err)
 {
-        VolumeCall call = { .op = is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE };
-        AUTO_JSON *args = json_object_new_object();
-        char storage[STORAGE_ID_MAX];
-        int r = args ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
-
-        call.storage = storage;
-        call.args = args;
-        return r < 0 ? r : job_volume(j, &call, NULL, err);
+        return job_migration_call(j, is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE, volid,
+                                  json_object_new_object(), NULL, err);
 }
 
 /* libvirt's hook has left them to the migration. */

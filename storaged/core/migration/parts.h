@@ -5,6 +5,7 @@
 #include "core/migration/journal.h"
 #include "core/migration/migration.h"
 #include "core/volume/migrate.h"
+#include "core/volume/volume.h"
 #include "wire/guest.h"
 
 /* --- parts.c */
@@ -24,6 +25,11 @@ int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct 
 int job_migration_resume(Job *j, const Migration *m, struct storaged_error *err);
 /* Waits for a while until the decided tickets are gone. MIGRATE_E_UNSETTLED: some are left. */
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err);
+/* Borrowed until the next wait; NULL if `volid` is NULL or on no storage. */
+const StorageConfig *migration_find_storage(const Core *c, const char *volid);
+/* Takes `args`. `volid` may be only a storage. */
+int job_migration_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
+                       struct storaged_error *err);
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err);
 /*
  * The guest is this node's. If it was lost on the way, starts it afresh, or releases its disks. *ret_is_active may be

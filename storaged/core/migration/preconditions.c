@@ -11,6 +11,7 @@
 typedef struct Question {
         char *guest;
         char target[NODE_NAME_MAX]; /* or empty */
+        bool with_local_disks;
 } Question;
 
 static void question_free(void *data)
@@ -22,23 +23,12 @@ static void question_free(void *data)
         free(q);
 }
 
-/* Borrowed until the next wait; NULL if the drive is on no storage. */
-static const StorageConfig *find_storage(const Core *c, const Need *drive)
-{
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        char id[STORAGE_ID_MAX];
-        const char *volname;
-
-        return drive->volid && volid_split(drive->volid, id, &volname, &ignored) >= 0 ? config_find(c->config, id)
-                                                                                      : NULL;
-}
-
 static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
 {
         json_object *rows = json_ensure(answer, "local_disks", json_object_new_array);
 
         GUEST_EACH_NEED (drive, g) {
-                const StorageConfig *s = find_storage(c, drive);
+                const StorageConfig *s = migration_find_storage(c, drive->volid);
                 json_object *row;
 
                 if (!need_is_drive(drive) || (s ? s->is_shared : drive->is_everywhere))
@@ -74,7 +64,7 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
         AUTO(strlist_deinit) StrList seen = STRLIST_INIT;
 
         GUEST_EACH_NEED (drive, g) {
-                const StorageConfig *s = need_is_drive(drive) ? find_storage(c, drive) : NULL;
+                const StorageConfig *s = need_is_drive(drive) ? migration_find_storage(c, drive->volid) : NULL;
 
                 if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id) &&
                     (strlist_adds(&seen, s->id) < 0 || json_push(ids, json_object_new_string(s->id)) < 0))
@@ -83,9 +73,9 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
         return ids ? 0 : -ENOMEM;
 }
 
-static int add_node(Job *j, const Guest *g, const char *node, json_object *answer)
+static int add_node(Job *j, const Question *q, const Guest *g, const char *node, json_object *answer)
 {
-        const MigrationRequest request = { .target = node, .is_online = true };
+        const MigrationRequest request = { .target = node, .is_online = true, .with_local_disks = q->with_local_disks };
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(migration_deinit) Migration m = { 0 };
         json_object *o;
@@ -131,13 +121,14 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
             json_add_bool01(answer, "has-dbus-vmstate", false) < 0)
                 return error_oom(err);
         for (size_t i = 0; i < nodes.n; i++)
-                if (add_node(j, g, nodes.items[i], answer) < 0)
+                if (add_node(j, q, g, nodes.items[i], answer) < 0)
                         return error_oom(err);
         *ret = TAKE(answer);
         return job_check_stop(j, err);
 }
 
-void preconditions_get(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata)
+void preconditions_get(Core *c, const char *guest, const char *target, bool with_local_disks, reply_fn fn,
+                       void *userdata)
 {
         Question *q = calloc(1, sizeof(*q));
         const JobSpec spec = {
@@ -146,6 +137,7 @@ void preconditions_get(Core *c, const char *guest, const char *target, reply_fn 
 
         if (q) { /* run() reports a failure */
                 q->guest = strdup(guest);
+                q->with_local_disks = with_local_disks;
                 (void) snprintf(q->target, sizeof(q->target), "%s", target ?: "");
         }
         job_begin(c, &spec, fn, userdata);

@@ -4,4 +4,5 @@
 #include "core/core.h"
 
 /* `target` NULL: all other nodes. Copies the texts. The answer is MigrationPreconditions of guests.answers. */
-void preconditions_get(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata);
+void preconditions_get(Core *c, const char *guest, const char *target, bool with_local_disks, reply_fn fn,
+                       void *userdata);

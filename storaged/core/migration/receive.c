@@ -11,6 +11,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/migration/local-disks.h"
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
@@ -67,7 +68,7 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         return r < 0 ? r : json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
-/* *ret: {"uid", "gid", "address"?} */
+/* *ret: {"uid", "gid", "address"?, "takes-disks"} */
 static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -75,7 +76,10 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
         int r = migration_check_alone(c, v->told.name, &why);
 
         if (r >= 0)
-                r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why);
+                r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why)
+                            ?: job_local_disks_check(j, &v->told, &why);
+        if (r >= 0 && json_add_bool01(*ret, "takes-disks", true) < 0)
+                return error_oom(err);
         if (r >= 0 && v->told.is_online)
                 r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
         return r < 0 ? error_set(err, r, "node %s: %s", c->node, why.text) : 0;
@@ -93,9 +97,12 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         if (r < 0)
                 return r;
         migration_watch(c, m->id);
+        r = job_local_disks_allocate(j, m, err);
+        if (r >= 0 && json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
+                return error_oom(err);
         /* If libvirt can't store the first definition of a guest that runs, it forgets the guest, and may start it
          * again. */
-        if (m->is_online && !m->is_transient)
+        if (r >= 0 && m->is_online && !m->is_transient)
                 r = job_domain_define(j, m->xml ?: "", err);
         for (size_t i = 0; r >= 0 && i < m->volumes.n; i++)
                 r = job_migration_on_volume(j, m->volumes.items[i], true, err);
@@ -127,7 +134,13 @@ static int discard(Job *j, const Migration *m, struct storaged_error *err)
                 r = job_domain_do(j, m->name, DOMAIN_KILL, err);
         if (r >= 0 && (m->is_online || m->state == MIGRATION_RESUMING))
                 r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
-        return r < 0 ? r : migration_forget(job_get_core(j), m, err);
+        r = r < 0 ? r : migration_forget(job_get_core(j), m, err);
+        if (r >= 0 && m->state == MIGRATION_WAITING)
+                job_local_disks_free(j, m);
+        VEC_EACH (d, &m->disks)
+                if (r >= 0 && m->state == MIGRATION_RESUMING)
+                        log_warning("guest %s: '%s' is kept, because the guest may have run on it", m->name, d->to);
+        return r;
 }
 
 int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
@@ -189,8 +202,10 @@ static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
         AUTO(domain_deinit) Domain d = { 0 };
         int r = job_domain_get(j, m->name, &d, err);
 
+        /* It may have run, and then only this node has its latest writes. */
         if (r == -ESRCH || (r >= 0 && !d.is_active))
-                return error_set(err, -EPERM, "its copy on node %s has ended", m->target);
+                return m->disks.n > 0 ? before_resume(j, m, err)
+                                      : error_set(err, -EPERM, "its copy on node %s has ended", m->target);
         if (r < 0 || d.is_running)
                 return r;
         r = before_resume(j, m, err);
@@ -243,7 +258,10 @@ static int take_word(Job *j, Receiver *v, json_object *answer, struct storaged_e
                 return json_add_string(answer, "refused", "the target has given it up") < 0 ? error_oom(err) : 0;
         if (r >= 0 && m.state == MIGRATION_WAITING) {
                 m.has_autostart = v->told.has_autostart;
-                r = str_set(&m.xml, v->told.xml) < 0 ? error_oom(err) : migration_enter(c, &m, MIGRATION_RESUMING, err);
+                /* A disk may have been taken out of the definition meanwhile. */
+                r = str_set(&m.xml, v->told.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
+                            ? error_oom(err)
+                            : migration_enter(c, &m, MIGRATION_RESUMING, err);
         }
         if (r >= 0)
                 r = take_over(j, &m, err);

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/macro.h"
+#include "core/guest/domain.h"
 #include "core/job/helper.h"
 #include "core/migration/rules.h"
 #include "core/nodes/links.h"
@@ -54,17 +55,38 @@ static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_ob
 {
         AUTO(freep) char *directory = relay_get_path(c, m, "");
         const LinkCerts own = links_get_certs(c->links);
-        char memory[MIGRATION_SOCKET_SIZE];
+        char memory[MIGRATION_SOCKET_SIZE], disks[MIGRATION_SOCKET_SIZE];
 
-        migration_name_socket(m->name, memory);
-        if (!directory || json_add_string(args, "memory", memory) < 0 ||
-            json_add_string(args, "directory", directory) < 0 || json_add_string(args, "id", m->id) < 0 ||
-            json_add_string(args, "uuid", m->uuid) < 0 || json_add_string(args, "address", spec->address) < 0 ||
-            json_add_uint(args, "port", spec->port) < 0 || json_add_string(args, "cert", own.cert) < 0 ||
-            json_add_string(args, "key", own.key) < 0 || json_add_string(args, "peer", spec->peer) < 0 ||
-            json_add_bool01(args, "installed", !c->paths.root[0]) < 0)
+        migration_name_socket(m->name, "memory", memory);
+        migration_name_socket(m->name, "disks", disks);
+        if (!directory || json_add_string(args, "disks", m->disks.n > 0 ? disks : NULL) < 0 ||
+            json_add_string(args, "memory", memory) < 0 || json_add_string(args, "directory", directory) < 0 ||
+            json_add_string(args, "id", m->id) < 0 || json_add_string(args, "uuid", m->uuid) < 0 ||
+            json_add_string(args, "address", spec->address) < 0 || json_add_uint(args, "port", spec->port) < 0 ||
+            json_add_string(args, "cert", own.cert) < 0 || json_add_string(args, "key", own.key) < 0 ||
+            json_add_string(args, "peer", spec->peer) < 0 || json_add_bool01(args, "installed", !c->paths.root[0]) < 0)
                 return -ENOMEM;
         return migration_is_outgoing(m) ? 0 : add_libvirt_socket(c, args);
+}
+
+/* The source's QEMU connects to the socket for its disks by itself. */
+static int admit_qemu(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        char name[1 + MIGRATION_SOCKET_SIZE] = "/", process[32];
+        AUTO(freep) char *qemu = relay_get_path(c, m, "/qemu"), *socket = NULL;
+        struct stat st;
+        pid_t pid = 0;
+
+        migration_name_socket(m->name, "disks", name + 1);
+        socket = relay_get_path(c, m, name);
+        if (!qemu || !socket)
+                return error_oom(err);
+        if (domain_read_pid(c, m->name, &pid, err) < 0)
+                return err->code;
+        (void) snprintf(process, sizeof(process), "/proc/%d", pid);
+        if (stat(process, &st) < 0 || chown(socket, st.st_uid, st.st_gid) < 0 || chmod(qemu, 0711) < 0)
+                return error_set(err, -errno, "can't start storaged-relay: %s", strerror(errno));
+        return 0;
 }
 
 int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned *ret_port, struct storaged_error *err)
@@ -91,7 +113,7 @@ int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned 
         r = job_helper_call(j, &helper, &call, &answer, err);
         if (r >= 0 && ret_port)
                 *ret_port = (unsigned) json_get_uint(answer, "port", 0);
-        return r;
+        return r >= 0 && m->disks.n > 0 && migration_is_outgoing(m) ? admit_qemu(c, m, err) : r;
 }
 
 static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *where)

@@ -36,13 +36,13 @@ size_t migration_count_host_devices(const char *xml)
  * libvirt's AppArmor profile for a guest allows a name that ends like this anywhere below /run/libvirt, and only to
  * that guest. Other characters would change the meaning of a URI.
  */
-void migration_name_socket(const char *guest, char ret[static MIGRATION_SOCKET_SIZE])
+void migration_name_socket(const char *guest, const char *use, char ret[static MIGRATION_SOCKET_SIZE])
 {
         static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
 
-        if (guest[strspn(guest, plain)] ||
-            snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/m.tunnelmigrate.dest.%s", guest) >= MIGRATION_SOCKET_SIZE)
-                (void) snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/memory");
+        if (guest[strspn(guest, plain)] || snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/%c.tunnelmigrate.dest.%s", use[0],
+                                                    guest) >= MIGRATION_SOCKET_SIZE)
+                (void) snprintf(ret, MIGRATION_SOCKET_SIZE, "qemu/%s", use);
 }
 
 int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,

@@ -24,8 +24,8 @@ size_t migration_count_host_devices(const char *xml);
 /* With RELAY_DIRECTORY and the id, it fits into the address of a socket. */
 #define MIGRATION_SOCKET_SIZE 68
 
-/* The socket for the guest's memory, in the relay's directory. */
-void migration_name_socket(const char *guest, char ret[static MIGRATION_SOCKET_SIZE]);
+/* The socket for the guest's "memory" or "disks", in the relay's directory. */
+void migration_name_socket(const char *guest, const char *use, char ret[static MIGRATION_SOCKET_SIZE]);
 
 typedef struct MigrationRoute {
         bool is_secure;

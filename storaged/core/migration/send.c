@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "core/config/options.h"
 #include "core/guest/agent.h"
+#include "core/migration/local-disks.h"
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
@@ -81,11 +82,13 @@ static int begin_limit(Job *j, Sender *s, const MigrationRequest *request, struc
 
 static int add_uris(const Migration *m, const char *address, bool is_secure, json_object *args)
 {
-        AUTO(freep) char *uri = NULL, *memory = NULL;
+        AUTO(freep) char *uri = NULL, *memory = NULL, *disks = NULL;
         int r = str_printf(&uri, "qemu+unix:///system?socket=" RELAY_DIRECTORY "/%s/libvirt", m->id);
         char name[MIGRATION_SOCKET_SIZE];
 
-        migration_name_socket(m->name, name);
+        migration_name_socket(m->name, "disks", name);
+        r = r ?: str_printf(&disks, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name) ?: json_add_string(args, "disks-uri", disks);
+        migration_name_socket(m->name, "memory", name);
         if (r >= 0)
                 r = is_secure ? str_printf(&memory, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name)
                               : str_printf(&memory, strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
@@ -106,7 +109,11 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
                 r = job_relay_start(j, s->m, &spec, NULL, err);
         if (r < 0)
                 return r;
+        if (s->m->disks.n > 0 && json_add_new(args, "disks", json_object_get(json_get(far, "disks"))) < 0)
+                return error_oom(err);
         job_reach(j, "copy");
+        VEC_EACH (d, &s->m->disks)
+                job_log(j, "copying '%s', encrypted", d->from);
         job_log(j, "copying its memory to %s, %s", spec.address, is_secure ? "encrypted" : "not encrypted");
         return ask_libvirt(j, s, "migrate-begin", args, NULL, err);
 }
@@ -144,7 +151,7 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
 /* Fills `args` with what the target needs to know, and asks it whether the guest fits. */
 static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_object *args, struct storaged_error *err)
 {
-        AUTO_JSON *options = NULL, *needs = NULL, *job = NULL;
+        AUTO_JSON *options = NULL, *needs = NULL, *job = NULL, *far = NULL;
         MigrationRoute route;
         const char *cert;
         int r = job_read_options(j, &options, err) ?: migration_choose_route(request, options, &route, err);
@@ -162,7 +169,11 @@ static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_ob
         if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
             json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
                 return error_oom(err);
-        return job_migration_ask(j, s->m, "check", args, NULL, err);
+        r = job_migration_ask(j, s->m, "check", args, &far, err);
+        if (r >= 0 && s->m->disks.n > 0 && !json_get(far, "takes-disks"))
+                return error_set(err, -EOPNOTSUPP, "node %s runs an older release of storaged: upgrade it",
+                                 s->m->target);
+        return r;
 }
 
 /* An error means that nothing has changed. What fails later is in s->failure. */
@@ -376,6 +387,7 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 return r;
         s->outcome = MIGRATION_MOVED;
         tell_end(j, m);
+        job_local_disks_free(j, m);
         return 0;
 }
 

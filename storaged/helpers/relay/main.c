@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged-relay: carries one migration between two nodes, in two TLS connections: libvirt's calls and the guest's
- * memory. It is called like storaged-guest, once, and continues in the background, so that it outlives storaged. It
+ * storaged-relay: carries one migration between two nodes, in TLS: libvirt's calls, the guest's memory and its
+ * disks. It is called like storaged-guest, once, and continues in the background, so that it outlives storaged. It
  * ends when its directory is emptied (core/migration/relay.h).
  */
 #include <fcntl.h>
@@ -27,7 +27,7 @@
 #define LOOK_MS 250
 #define CONNECT_S 10
 
-enum channel { CHANNEL_LIBVIRT, CHANNEL_MEMORY, CHANNEL_MAX };
+enum channel { CHANNEL_LIBVIRT, CHANNEL_MEMORY, CHANNEL_DISKS, CHANNEL_MAX };
 
 /* The first bytes of a connection. */
 typedef struct Greeting {
@@ -134,7 +134,8 @@ static int serve_target(const Connection *c, struct storaged_error *err)
 
         if (tunnel_shake_hands(&t, &relay->keys, true, err) < 0 || !tunnel_receive(&t, &greeting, sizeof(greeting)) ||
             strncmp(greeting.id, relay->id, sizeof(greeting.id)) != 0 || greeting.channel >= CHANNEL_MAX ||
-            atomic_exchange(&relay->is_used[greeting.channel], true))
+            (greeting.channel == CHANNEL_DISKS ? !relay->sockets[CHANNEL_DISKS]
+                                               : atomic_exchange(&relay->is_used[greeting.channel], true)))
                 return 0;
         t.near = connect_near(relay, greeting.channel);
         if (t.near < 0)
@@ -221,7 +222,7 @@ static int listen_on_target(Relay *r, struct storaged_error *err)
 
 static int listen_on_source(Relay *r, struct storaged_error *err)
 {
-        for (enum channel i = 0; i < CHANNEL_MAX; i++) {
+        for (enum channel i = 0; i < CHANNEL_MAX && r->sockets[i]; i++) {
                 int fd = r->listeners[i].fd = open_unix(r->sockets[i], true);
 
                 if (fd < 0)
@@ -232,7 +233,7 @@ static int listen_on_source(Relay *r, struct storaged_error *err)
 
 static int run(const char *op, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        static Relay relay = { .listeners = { { -1, POLLIN }, { -1, POLLIN } } };
+        static Relay relay = { .listeners = { { -1, POLLIN }, { -1, POLLIN }, { -1, POLLIN } } };
         const char *directory = json_get_string(args, "directory") ?: "";
         pid_t pid;
         int r;
@@ -243,6 +244,7 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         relay.libvirt_socket = json_get_string(args, "libvirt");
         relay.sockets[CHANNEL_LIBVIRT] = "libvirt";
         relay.sockets[CHANNEL_MEMORY] = json_get_string(args, "memory");
+        relay.sockets[CHANNEL_DISKS] = json_get_string(args, "disks");
         relay.port = (unsigned) json_get_uint(args, "port", 0);
         if (!str_eq(op, "relay") || !relay.id || !relay.uuid || !relay.address || !relay.sockets[CHANNEL_MEMORY])
                 return error_set(err, -EOPNOTSUPP, "storaged-relay has no operation '%s' with these arguments", op);

@@ -86,11 +86,11 @@ static void the_name_of_the_socket_always_fits(void **state)
         (void) state;
         assert_true(sizeof(RELAY_DIRECTORY) + MIGRATION_ID_SIZE + sizeof(name) <=
                     sizeof((struct sockaddr_un) { 0 }.sun_path));
-        migration_name_socket("a123456789b123456789c123456789d123456789e", name);
+        migration_name_socket("a123456789b123456789c123456789d123456789e", "memory", name);
         assert_string_equal(name, "qemu/m.tunnelmigrate.dest.a123456789b123456789c123456789d123456789e");
-        migration_name_socket("a123456789b123456789c123456789d123456789e1", name);
+        migration_name_socket("a123456789b123456789c123456789d123456789e1", "memory", name);
         assert_string_equal(name, "qemu/memory");
-        migration_name_socket("what?", name);
+        migration_name_socket("what?", "memory", name);
         assert_string_equal(name, "qemu/memory");
 }
 

@@ -12,6 +12,8 @@
 #include "base/macro.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
+#include "wire/domain-paths.h"
+#include "wire/json-rows.h"
 
 #define NEWS_NS 300000000L
 #define UNLIMITED_MIB (INT64_MAX >> 20)
@@ -29,6 +31,7 @@ static struct {
         pthread_t thread;
         virDomain *domain;
         char *uri;
+        unsigned more_flags;
         virTypedParameter *params;
         int n_params, max_params;
         struct storaged_error err;
@@ -36,7 +39,8 @@ static struct {
 
 static void *migrate(void *data)
 {
-        if (virDomainMigrateToURI3(call.domain, call.uri, call.params, (unsigned) call.n_params, FLAGS) < 0)
+        if (virDomainMigrateToURI3(call.domain, call.uri, call.params, (unsigned) call.n_params,
+                                   FLAGS | call.more_flags) < 0)
                 (void) domain_fail("migrate it", &call.err);
         (void) fault_point("guest.libvirt.migrated");
         return data;
@@ -55,10 +59,28 @@ static int add_param(const char *name, const char *value)
         return value ? virTypedParamsAddString(&call.params, &call.n_params, &call.max_params, name, value) : 0;
 }
 
+/* With synchronous writes the mirror keeps up with any guest. */
+static int add_disks(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE);
+        int r = xml ? domain_xml_replace_paths(&xml, json_get(args, "disks"), err) : domain_fail("migrate it", err);
+
+        if (r < 0)
+                return r;
+        call.more_flags = VIR_MIGRATE_NON_SHARED_DISK | VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES;
+        r = add_param(VIR_MIGRATE_PARAM_DEST_XML, xml)
+                    ?: add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri"));
+        JSON_EACH (disk, json_get(args, "disks"))
+                r = r ?: add_param(VIR_MIGRATE_PARAM_MIGRATE_DISKS, json_get_string(disk, "slot"));
+        return r < 0 ? error_oom(err) : 0;
+}
+
 static int begin(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         if (call.state)
                 return error_set(err, -EBUSY, "this process has already begun a migration");
+        if (json_count_rows(json_get(args, "disks")) > 0 && add_disks(domain, args, err) < 0)
+                return err->code;
         if (str_set(&call.uri, json_get_string(args, "uri")) < 0 ||
             add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||
             add_param(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, json_get_string(args, "listen")) < 0 ||

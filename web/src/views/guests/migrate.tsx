@@ -11,12 +11,14 @@ import { type Guest, labelOf } from './queries';
 import { diskText, t } from './texts';
 
 interface Preconditions {
+  local_disks: { cdrom: number }[];
   allowed_nodes: string[];
   not_allowed_nodes: Record<string, { reason?: string }>;
 }
 
 /** A verdict is about this moment, so none is kept for the next dialog. */
 const FRESH = { gcTime: 0 };
+const WITH_DISKS = { 'with-local-disks': '1' };
 
 const DiskChecks = ({ guest, target }: { guest: string; target: string }) => (
   <Loaded query={useApi<Schema<'MigrationCheck'>>('/cluster/migrate/check', { guest, target }, FRESH)}>
@@ -49,7 +51,11 @@ export function Migrate({
   onClose: () => void;
 }) {
   const route = path`/nodes/${guest.node}/qemu/${guest.id}/migrate`;
-  const { data, error } = useApi<Preconditions>(route, {}, FRESH);
+  const plain = useApi<Preconditions>(route, {}, FRESH);
+  const hasLocal = !!guest.running && !!plain.data?.local_disks.some(({ cdrom }) => !cdrom);
+  const copying = useApi<Preconditions>(route, WITH_DISKS, { ...FRESH, enabled: hasLocal });
+  const copies = hasLocal && !!copying.data?.allowed_nodes.length;
+  const { data, error } = copies ? copying : plain;
   const mayCheckDisks = !useObstacle()({ privilege: 'Sys.Audit', readOnly: true });
   const others = useCluster().nodes.filter(({ name }) => name !== guest.node);
   const [target, setTarget] = useState('');
@@ -61,6 +67,7 @@ export function Migrate({
     <>
       <p>
         {t(guest.running ? 'live' : 'definitionOnly', { node: guest.node })} {isUnderHa && t('byHa')}
+        {copies && t('copiesDisks')}
       </p>
       <ErrorNote error={error} />
       <div className="choices" role="radiogroup" aria-label={m('target')}>
@@ -77,7 +84,7 @@ export function Migrate({
           />
         ))}
       </div>
-      {target && mayCheckDisks && <DiskChecks guest={guest.id} target={target} />}
+      {target && mayCheckDisks && !copies && <DiskChecks guest={guest.id} target={target} />}
     </>
   );
   return (
@@ -86,7 +93,11 @@ export function Migrate({
       verb={target ? t('migrateTo', { target }) : t('migrate')}
       intro={intro}
       fields={guest.running && !isUnderHa ? [bandwidthField()] : []}
-      derive={({ bwlimit }) => ({ online: String(guest.running), bwlimit: inKibibytes(bwlimit) })}
+      derive={({ bwlimit }) => ({
+        online: String(guest.running),
+        bwlimit: inKibibytes(bwlimit),
+        ...(copies && WITH_DISKS),
+      })}
       check={() => (target ? refusalOf(target) : m('missing', { name: m('target') }))}
       command={['guest', 'migrate', guest.id, target]}
       run={(params) => request('POST', route, { ...params, target })}

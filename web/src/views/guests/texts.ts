@@ -138,6 +138,12 @@ export const t = catalogue({
     '客户机已停止，因此只将其定义迁出 {node}。',
     'Машину зупинено, тож {node} залишає лише її опис.',
   ],
+  copiesDisks: [
+    'Its local disks are copied, too, and then removed from this node.',
+    'Auch seine lokalen Disks werden kopiert und danach von diesem Knoten entfernt.',
+    '其本地磁盘也会被复制，随后从此节点删除。',
+    'Її локальні диски теж буде скопійовано, а потім вилучено з цього вузла.',
+  ],
   byHa: [
     'High availability carries this out.',
     'Die Hochverfügbarkeit führt das aus.',

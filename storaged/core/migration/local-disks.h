@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The disks that a running guest takes along. The target allocates each on the storage of the same id, and libvirt
+ * mirrors it through the relay. The node that does not keep the guest frees its own copies.
+ */
+#include "core/migration/journal.h"
+#include "wire/guest.h"
+
+/* On the source: adds the guest's volumes on local storages, and their slots. */
+int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots, struct storaged_error *err);
+/* On the target. */
+int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
+int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
+/* Turns the source's definition into the target's. */
+int local_disks_rewrite(Migration *m, struct storaged_error *err);
+/* For storaged-libvirt: [{"slot", "from", "to"}]. NULL: out of memory. */
+json_object *local_disks_describe(const Migration *m);
+/* Only once the journal is gone: a second attempt might find another volume under that name. */
+void job_local_disks_free(Job *j, const Migration *m);

@@ -1,0 +1,82 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`pvesm guest migrate --with-local-disks` between two real libvirtd."""
+import os
+import sys
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, run, wait_until
+from libvirtd import PATIENCE
+from migrating import Migrating
+
+DISK = "<disk type='file'><driver type='{}'/><source file='{}'/><target dev='vd{}'/></disk>"
+
+
+class LocalDisks(Migrating):
+    def setUp(self):
+        super().setUp()
+        self.n1.d.pvesm("set", "local", "--content", "images")
+        self.local = [self.n1.d.alloc("local", 100, size="16M", format=fmt) for fmt in ("raw", "qcow2")]
+        self.add_guest(devices="".join(DISK.format(v.split(".")[1], self.n1.d.path(v), c) for v, c in zip(self.local, "bc")))
+        wait_until(lambda: self.n2.d.get("/storage/local")["content"] == "images", "n2 has the change")
+
+    def migrate(self, target, *words):
+        r = self.n1.d.pvesm("guest", "migrate", "web", target, "--online", *words, check=False, timeout=PATIENCE)
+        return r.err + r.out if r.rc else ""
+
+    def volumes(self, node):
+        return sorted(row["volid"] for row in node.d.get("/nodes/localhost/storage/local/content"))
+
+    def write(self, node, mib):
+        for n in 1, 2:
+            self.virsh(node, "qemu-monitor-command", "web", "--hmp",
+                       f'qemu-io -d /machine/peripheral/virtio-disk{n}/virtio-backend "write -f -P {n} {mib}M 1M"')
+
+    def assert_has(self, node, *mibs):
+        """The guest starts there from its definition, whose disks have these writes."""
+        self.assert_runs_on(node)
+        self.virsh(node, "destroy", "web")
+        for n, path in enumerate(self.virsh(node, "domblklist", "web").out.split()[-3::2], 1):
+            self.assertTrue(path.startswith(node.root), path)
+            run("qemu-io", "-r", *(f"-cread -P {n} {mib}M 1M" for mib in mibs), path)
+        self.virsh(node, "start", "web")
+
+    def test_there_and_back(self):
+        n1, n2 = self.nodes
+        namesake = n2.d.alloc("local", 100, format="raw")
+        self.assertIn("only a running guest", self.migrate("n2", "--with-local-disks"))
+        n1.d.pvesm("snapshot", "add", self.local[1], "old")
+        self.virsh(n1, "start", "web")
+        self.assertIn("is not shared", self.migrate("n2"))
+        self.assertIn("its snapshots can't go along", self.migrate("n2", "--with-local-disks"))
+        self.virsh(n1, "destroy", "web")
+        n1.d.pvesm("snapshot", "remove", self.local[1], "old")
+        self.virsh(n1, "start", "web")
+        self.write(n1, 1)
+        self.assertEqual(self.migrate("n2", "--with-local-disks"), "")
+        self.assert_runs_on(n2)
+        self.assertEqual((self.volumes(n1), len(self.volumes(n2))), ([], 3))
+        self.write(n2, 5)
+        self.assertEqual(self.migrate("n1", "--with-local-disks", "--migration_type", "insecure"), "")
+        self.assertEqual((self.volumes(n2), self.boots()), ([namesake], 2))
+        self.assert_has(n1, 1, 5)
+
+    def test_the_target_fails_and_then_the_source(self):
+        n1, n2 = self.nodes
+        self.virsh(n1, "start", "web")
+        self.write(n1, 1)
+        self.begin(n1, bwlimit=1024, **{"with-local-disks": 1})
+        self.wait_copying(n1)
+        self.kill_qemu(n2)
+        self.assert_runs_on(n1)
+        wait_until(lambda: not self.volumes(n2), "the copies are gone")
+        self.assertEqual(self.volumes(n1), self.local)
+
+        self.begin(n1, bwlimit=4096, **{"with-local-disks": 1})
+        self.wait_copying(n1)
+        self.restart(n1)
+        wait_until(lambda: not self.volumes(n1), "the next storaged completes it", PATIENCE, 0.2)
+        self.assert_has(n2, 1)
+
+
+if __name__ == "__main__":
+    main(namespace=True)
