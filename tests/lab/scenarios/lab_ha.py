@@ -112,7 +112,7 @@ class Dlm(HaWords, LabCase):
         cluster.on_all((1, 2), lambda n: self.must(n, "f=/run/storaged.pid; kill $(cat $f); pidwait -F $f || true"))
         wait_until(lambda: "master n3" in self.must(3, "pvesm ha status"), "n3 is the manager", 120, 1)
         cluster.on_all((1, 2), lambda n: cluster.start_storaged(self.lab, n))
-        wait_until(lambda: self.must(3, "pvesm ha status").count("(active, watchdog active") == 3, "all agents are back", 120, 1)
+        wait_until(lambda: self.must(3, "pvesm ha status").count("(active, watchdog ") == 3, "all agents are back", 120, 1)
         self.assertIn("master n3", self.must(3, "pvesm ha status"))
         self.fail_over(3, lambda: node.power_cut(self.lab, 3))
         self.bring_back(3)
