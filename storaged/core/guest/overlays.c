@@ -130,16 +130,15 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
 }
 
 /* Another storage that does not answer must not keep the guest down. */
-static int find_newer(Job *j, const char *path, uint64_t known_s, const StrList *scratch, json_object **ret,
-                      struct storaged_error *err)
+static int find_newer(Job *j, const char *path, const KnownLayers *known, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_with(TEXTS("path", path), "after", json_object_new_uint64(known_s));
+        AUTO_JSON *args = json_with(TEXTS("path", path), "after", json_object_new_uint64(known->time_s));
         Core *c = job_get_core(j);
-        int r = args ? 0 : -ENOMEM;
+        int r = json_add_bool01(args, "idle-base", known->are_bases_idle);
 
-        for (size_t i = 0; r >= 0 && i < scratch->n; i++)
+        for (size_t i = 0; r >= 0 && i < known->scratch->n; i++)
                 r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
-                                    volid_get_file_name(scratch->items[i]), true);
+                                    volid_get_file_name(known->scratch->items[i]), true);
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
@@ -154,7 +153,7 @@ static int find_newer(Job *j, const char *path, uint64_t known_s, const StrList 
         return r == -ETIMEDOUT ? job_agent_within(j, OWN_TIMEOUT_USEC, "newer-overlay", args, ret, err) : r;
 }
 
-int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, const StrList *scratch, json_object *tops,
+int job_find_newer_overlays(Job *j, const Guest *g, const KnownLayers *known, json_object *tops,
                             struct storaged_error *err)
 {
         GUEST_EACH_NEED (disk, g) {
@@ -163,9 +162,15 @@ int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, const StrL
 
                 if (!need_is_drive(disk) || !need_is_unshared(disk) || !path_is_local(disk->path))
                         continue;
-                r = find_newer(j, disk->path, known_s, scratch, &answer, err);
+                r = find_newer(j, disk->path, known, &answer, err);
                 if (r < 0)
                         return r;
+                if (json_get_bool(answer, "newer-base", false))
+                        return error_set(
+                                err, -ESTALE,
+                                "the base of %s may have its last writes: if a blockcommit has ended, give the guest "
+                                "that base with `virsh edit` on node '%s'; otherwise touch the overlay",
+                                disk->path, job_get_core(j)->node);
                 if (json_add_string(tops, disk->slot, json_get_string(answer, "overlay")) < 0)
                         return error_oom(err);
                 if (json_get(answer, "overlay") && !json_get_bool(answer, "certain", false))

@@ -8,11 +8,18 @@
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err);
 /* Only those in the directory of that volume, where libvirt puts them. */
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err);
+
+typedef struct KnownLayers {
+        uint64_t time_s;        /* when the definition was last current */
+        const StrList *scratch; /* of a backup */
+        bool are_bases_idle;    /* no block job was writing to them */
+} KnownLayers;
+
 /*
- * The guest may have gone on to external snapshots since `known_s`, when this definition was current. `tops` gets
- * {SLOT: the newest layer}. -ESTALE: there is a newer overlay, but it may not be the guest's.
+ * The guest may have gone on to external snapshots since then. `tops` gets
+ * {SLOT: the newest layer}. -ESTALE: there is a newer overlay, but it may not be the guest's; or a newer base.
  */
-int job_find_newer_overlays(Job *j, const Guest *g, uint64_t known_s, const StrList *scratch, json_object *tops,
+int job_find_newer_overlays(Job *j, const Guest *g, const KnownLayers *known, json_object *tops,
                             struct storaged_error *err);
 /* Pure. Borrowed, or NULL. */
 const Need *overlays_get(const Inventory *v, const char *volid);

@@ -7,6 +7,7 @@
 
 #include <ctype.h>
 
+#include "base/clock.h"
 #include "base/macro.h"
 #include "core/config/config.h"
 #include "core/guest/places.h"
@@ -274,17 +275,28 @@ static int make_media_optional(Job *j, const char *name, Portable *p, struct sto
                        ?: job_domain_read(j, name, &p->domain, err);
 }
 
-/* A node that dies leaves them behind, and the next owner must not take them for overlays. */
-static int list_scratch(Job *j, const char *id, const Portable *p, StrList *ret, struct storaged_error *err)
+/* With these notes, the next owner can tell the traces of known work from a change that was not published. */
+static int note_work(Job *j, const char *id, const Portable *p, uint64_t read_s, HaProfile *ret,
+                     struct storaged_error *err)
 {
+        AUTO(freep) char *status = domain_read_status(job_get_core(j), p->guest.name);
         AUTO(ha_profile_deinit) HaProfile before = { 0 };
-        int r = p->domain.is_active ? 0 : job_ha_profile_read(j, id, &before, err);
+        int r = job_ha_profile_read(j, id, &before, err);
 
-        *ret = before.scratch;
-        before.scratch = STRLIST_INIT;
-        GUEST_EACH_NEED (n, &p->guest)
-                if (n->role == NEED_SCRATCH && n->path && strlist_adds(ret, n->path) < 0)
+        if (!p->domain.is_active) {
+                ret->confirmed_s = before.confirmed_s;
+                ret->has_block_job = before.has_block_job;
+                ret->scratch = before.scratch;
+                before.scratch = STRLIST_INIT;
+                return r;
+        }
+        ret->has_block_job = status && strstr(status, "<blockjob ");
+        GUEST_EACH_NEED (n, &p->guest) {
+                if (before.confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
+                        ret->confirmed_s = read_s;
+                if (n->role == NEED_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
                         return error_oom(err);
+        }
         return r;
 }
 
@@ -294,13 +306,14 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO(freep) char *agreed = NULL;
         const Paths *paths = &job_get_core(j)->paths;
+        const uint64_t read_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         int r = job_portable_read(j, name, &p, err);
 
         if (r < 0)
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = make_media_optional(j, name, &p, err) ?: list_scratch(j, id, &p, &profile.scratch, err);
+        r = make_media_optional(j, name, &p, err) ?: note_work(j, id, &p, read_s, &profile, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)

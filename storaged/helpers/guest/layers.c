@@ -26,6 +26,7 @@
 #define OPEN_FLAGS (O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
 #define ANONYMOUS_UID 65534
 #define SUBDIRECTORIES_MAX 3
+#define FLUSH_NS UINT64_C(2000000000)
 #define TREE_USEC (2 * USEC_PER_SEC) /* a share may also hold millions of other files */
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
@@ -381,6 +382,28 @@ static bool is_snapshot_of(const char *overlay, const char *image)
                !strstr(strrchr(overlay, '/'), "scratch") && json_is_utf8(overlay, strlen(overlay));
 }
 
+/* A base is flushed just after its overlay is made. A template in another folder is never committed to. */
+static bool has_newer_base(const char *image, uint64_t after_s)
+{
+        const uint64_t since_ns = MAX(after_s * 1000000000, get_mtime_ns(image)) + FLUSH_NS;
+        const size_t n_dir = (size_t) (strrchr(image, '/') + 1 - image);
+        AUTO(freep) char *layer = strdup(image);
+        ImageInfo info = { 0 };
+
+        for (unsigned i = 0; layer && i < DEPTH_MAX; i++) {
+                AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+                AUTO(freep) char *above = TAKE(layer);
+
+                if (is_ignored(above) || read_header(above, info.backing_format, &info, &data_files) < 0 ||
+                    !info.backing[0] || is_storages_own(above, info.backing))
+                        return false;
+                layer = resolve(above, info.backing);
+                if (layer && strncmp(layer, image, n_dir) == 0 && get_mtime_ns(layer) > since_ns)
+                        return true;
+        }
+        return false;
+}
+
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *image = json_get_string(args, "path") ?: "";
@@ -390,6 +413,8 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
         int r = 0;
 
         *ret = json_object_new_object();
+        if (top && json_get_bool(args, "idle-base", false) && has_newer_base(top, json_get_uint(args, "after", 0)))
+                return json_add_bool01(*ret, "newer-base", true);
         for (unsigned depth = 1; r == 0 && top && is_certain; depth++) {
                 AUTO(strlist_deinit) StrList newer = STRLIST_INIT;
                 char shown[PATH_MAX];

@@ -321,7 +321,42 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.stored("profiles/vm%3Aweb").get("scratch"), "the backup is published")
         self.n1.wait_unlocked()
         self.n1.lose_power()
-        self.wait_runs("web", self.n2, self.n3)
+        heir = self.wait_runs("web", self.n2, self.n3)
+        self.n1.power_on()
+        self.wait(lambda: not self.n1.has("web") and not self.stored("profiles/vm%3Aweb").get("scratch"), "n1 is back")
+        heir.wait_unlocked()
+        heir.lose_power()
+        os.utime(self.disk, (1, 1))  # as if it had not been written to since
+        self.wait_runs("web", *(n for n in self.nodes if n.is_on))
+
+    def test_a_failover_does_not_boot_an_overlay_after_an_unpublished_commit(self):
+        self.add()
+        self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        self.wait(lambda: ".nightly" in Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the snapshot is published")
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n1.virsh("blockcommit", "web", "vda", "--active", "--pivot")
+        pivoted = time.time()
+        self.wait(lambda: os.path.getmtime(self.disk) > pivoted + 3, "the guest goes on in the base")
+        self.n1.d.kill = lambda: None
+        self.n1.lose_power()
+        self.wait(lambda: "if a blockcommit has ended" in self.ha("status").out, "HA names the base")
+        self.assertEqual(self.running("web"), [])
+
+    def test_a_stop_under_way_follows_later_commands(self):
+        def begin_stop():
+            self.ha("crm-command", "stop", "vm:web", "1000")
+            self.wait(lambda: self.n1.d.get("/nodes/n1/tasks", typefilter="hastop", source="active"), "the stop has begun")
+        self.add()
+        begin_stop()
+        self.ha("crm-command", "stop", "vm:web", "0")
+        self.wait_stopped()
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_runs("web", self.n1)
+        begin_stop()
+        self.ha("remove", "vm:web")
+        self.wait(lambda: len(self.results(self.n1, "hastop")) == 2, "the stop is given up")
+        counts(self.disk)
 
     def test_a_guest_fails_over_as_it_was_last_edited_and_moved_and_its_old_node_drops_it(self):
         self.n1.virsh("autostart", "web")

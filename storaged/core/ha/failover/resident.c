@@ -499,16 +499,35 @@ static int kill_copy(Job *j, Resident *r, struct storaged_error *err)
         return wait_for_end(j, r, now_usec() + KILL_WAIT_USEC, err);
 }
 
+/* A stop may take an hour. Meanwhile a command may give it another timeout, or take the guest out of HA. */
+static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE;
+
+        if (job_ha_store_load_one(j, r->guest.id, &s, &i, &(struct storaged_error) STORAGED_ERROR_INIT) < 0)
+                return true;
+        if (i != HA_NONE && s.records[i].stop_timeout_s >= 0)
+                *timeout_s = (unsigned) s.records[i].stop_timeout_s;
+        return r->core->ha_agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
+}
+
+/* 1: the stop is no longer wanted. */
 static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_error *err)
 {
-        uint64_t deadline = now_usec() + timeout_s * USEC_PER_SEC;
+        const uint64_t begun_usec = now_usec();
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n = 0;
 
-        while (n >= 0 && is_alive(r) && now_usec() < deadline) {
-                if (r->guest.runner->shut_down(j, &r->guest, MAX((deadline - now_usec()) / USEC_PER_SEC, 1), &why) < 0)
+        while (n >= 0 && is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
+                const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
+
+                if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0 &&
+                    why.code != -ETIMEDOUT)
                         job_log(j, "warning: %s", why.text);
-                n = wait_for_end(j, r, MIN(deadline, now_usec() + ASK_AGAIN_USEC), err);
+                n = wait_for_end(j, r, next_usec, err);
+                if (n >= 0 && is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
+                        return 1;
         }
         if (n >= 0 && is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
@@ -541,8 +560,8 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
         if (r->core->ha_agent->is_stopping && r->firmware.n > 0)
                 (void) save_firmware(j, r, &why);
         /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
-        if (n < 0 || r->is_starting || r->core->ha_agent->is_stopping)
-                return n;
+        if (n != 0 || r->is_starting || r->core->ha_agent->is_stopping)
+                return MIN(n, 0);
         if (r->pid == 0)
                 return answer_stopped(j, r);
         (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);

@@ -3,6 +3,8 @@
  */
 #include "core/ha/failover/runner.h"
 
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/config.h"
@@ -164,11 +166,11 @@ static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         Published copy = { g->id };
         int r = job_aside(j, look_at_copy, &copy, err) ?: job_ha_profile_read(j, g->id, &profile, err) ?: job_portable_read(j, g->name, &p, err);
+        const KnownLayers known = { MAX(copy.seen.mtime_ns / 1000 / USEC_PER_SEC, profile.confirmed_s),
+                                    &profile.scratch, profile.confirmed_s > 0 && !profile.has_block_job };
 
         if (r >= 0)
-                r = tops ? job_find_newer_overlays(j, &p.guest, copy.seen.mtime_ns / 1000 / USEC_PER_SEC,
-                                                   &profile.scratch, tops, err)
-                         : error_oom(err);
+                r = tops ? job_find_newer_overlays(j, &p.guest, &known, tops, err) : error_oom(err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
         json_object_object_foreach (tops, slot, path)

@@ -113,6 +113,7 @@ typedef struct HaRecord {
         int wish;          /* where a command sends it, until that move begins */
         int home;          /* the node that it left for maintenance */
         uint64_t boots;    /* the owner's, when the order was given: a start order ends with that boot */
+        int origin;        /* the node from which it has failed over, until it runs again */
         HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
         HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
         unsigned restarts, relocations, failed_moves;
@@ -126,10 +127,11 @@ typedef struct HaRecord {
         bool is_unstoppable; /* it has survived a kill */
 } HaRecord;
 
-#define HA_RECORD_INIT                                                                                           \
-        (HaRecord)                                                                                               \
-        {                                                                                                        \
-                .owner = HA_NONE, .target = HA_NONE, .wish = HA_NONE, .home = HA_NONE, .stop_timeout_s = HA_NONE \
+#define HA_RECORD_INIT                                                                                    \
+        (HaRecord)                                                                                        \
+        {                                                                                                 \
+                .owner = HA_NONE, .target = HA_NONE, .wish = HA_NONE, .home = HA_NONE, .origin = HA_NONE, \
+                .stop_timeout_s = HA_NONE                                                                 \
         }
 
 enum ha_outcome {

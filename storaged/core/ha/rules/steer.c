@@ -116,6 +116,7 @@ static void recover(HaRound *round, int i, enum ha_request request)
         }
         ha_round_act(round, (HaAction) { HA_ACTION_RECOVERED, choice.node, i });
         if (request == HA_REQUEST_STARTED) {
+                r->origin = r->origin == HA_NONE ? r->owner : r->origin;
                 queue_start(round, i, choice.node);
         } else {
                 ha_round_enter(round, i, HA_STATE_STOPPED, choice.node);
@@ -231,6 +232,9 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
                 r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;
+                if (r->origin != HA_NONE &&
+                    ha_round_is_due(round, round->c->facts[i].report.usec + HA_STABLE_S * USEC_PER_SEC))
+                        r->origin = HA_NONE;
                 if (round->c->facts[i].reach == HA_REACH_OK)
                         keep_running(round, i);
                 else
@@ -253,6 +257,21 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         }
 }
 
+/* The other nodes may lack something that no check knows of, so the one where it ran gets a last try. */
+static void return_to_origin(HaRound *round, int i)
+{
+        HaRecord *r = &round->d->records[i];
+        const int node = r->origin;
+
+        if (node == HA_NONE || r->is_unstoppable || round->c->mode != HA_ARMED ||
+            ha_place_check(&round->placer, i, node).reason != HA_REASON_NONE)
+                return;
+        r->origin = HA_NONE;
+        r->tried |= ha_node_bit(r->owner);
+        if (node != r->owner)
+                begin_move(round, i, node, false);
+}
+
 void ha_steer(HaRound *round, int resource)
 {
         enum ha_request request = round->c->policy->resources[resource].section->request;
@@ -266,6 +285,8 @@ void ha_steer(HaRound *round, int resource)
                 recover(round, resource, request);
                 return;
         }
+        if (r->state == HA_STATE_ERROR && request == HA_REQUEST_STARTED && is_online)
+                return_to_origin(round, resource);
         if (r->state != HA_STATE_STARTED && r->state != HA_STATE_STOPPED)
                 return;
         if (request != HA_REQUEST_STARTED) /* a new request tries these nodes again */

@@ -41,6 +41,8 @@ static const JsonField profile_fields[] = {
         JSON_UINT(HaProfile, memory, "memory"),
         JSON_BOOL(HaProfile, can_migrate, "can-migrate"),
         JSON_STRING(HaProfile, tie, "tie"),
+        JSON_UINT(HaProfile, confirmed_s, "confirmed"),
+        JSON_BOOL(HaProfile, has_block_job, "block-job"),
         JSON_STRINGS(HaProfile, scratch, "scratch"),
         JSON_UINT(HaProfile, n_optional, "optional"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),

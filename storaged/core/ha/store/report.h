@@ -41,11 +41,13 @@ typedef struct HaNodeReport {
 /* What placement and the proofs know of a guest. Its owner writes this, and the definition, before it answers. */
 typedef struct HaProfile {
         bool is_known;
-        StrList storages;    /* of all its disks */
-        uint64_t n_optional; /* so many, at their end, count only for the proofs */
-        StrList volumes;     /* of a domain; a unit has them in its section */
-        uint64_t memory;     /* bytes */
-        StrList scratch;     /* the files of the backup that was under way when it last ran */
+        StrList storages;     /* of all its disks */
+        uint64_t n_optional;  /* so many, at their end, count only for the proofs */
+        StrList volumes;      /* of a domain; a unit has them in its section */
+        uint64_t memory;      /* bytes */
+        StrList scratch;      /* the files of the backup that was under way when it last ran */
+        uint64_t confirmed_s; /* when it last ran with the published definition; 0: it has had no layers or backups */
+        bool has_block_job;   /* at that time */
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;

@@ -26,7 +26,7 @@ typedef struct StoredNode {
 
 typedef struct StoredRecord {
         HaRecord r;
-        char *owner, *target, *wish, *home;
+        char *owner, *target, *wish, *home, *origin;
         StrList tried, lacking;
 } StoredRecord;
 
@@ -59,6 +59,7 @@ static const JsonField record_fields[] = {
         JSON_STRING(StoredRecord, target, "target"),
         JSON_STRING(StoredRecord, wish, "wish"),
         JSON_STRING(StoredRecord, home, "home"),
+        JSON_STRING(StoredRecord, origin, "origin"),
         JSON_UINT(StoredRecord, r.boots, "boots"),
         JSON_STRINGS(StoredRecord, tried, "tried"),
         JSON_STRINGS(StoredRecord, lacking, "lacking"),
@@ -148,6 +149,7 @@ static int load_record(const Paths *p, const HaStore *s, const char *name, HaRec
                 record->target = find_node(s, stored.target);
                 record->wish = find_node(s, stored.wish);
                 record->home = find_node(s, stored.home);
+                record->origin = find_node(s, stored.origin);
                 for (size_t i = 0; i < stored.tried.n; i++)
                         record->tried |= ha_node_bit(find_node(s, stored.tried.items[i]));
                 for (size_t i = 0; i < stored.lacking.n; i++)
@@ -395,7 +397,8 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
                                 .owner = get_node(s, record->owner),
                                 .target = get_node(s, record->target),
                                 .wish = get_node(s, record->wish),
-                                .home = get_node(s, record->home) };
+                                .home = get_node(s, record->home),
+                                .origin = get_node(s, record->origin) };
 
         HA_EACH_NODE (node, record->tried)
                 if (strlist_adds(&tried, s->names.items[node]) < 0 ||
