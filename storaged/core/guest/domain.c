@@ -115,6 +115,14 @@ static bool has_hook_file(const Core *c, const char *name)
         return str_printf(&path, "%s/etc/libvirt/hooks/%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
 }
 
+bool domain_has_managed_save(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, name) >= 0 &&
+               fs_exists(path) > 0;
+}
+
 bool domain_has_hook(const Core *c)
 {
         return has_hook_file(c, "qemu") || has_hook_file(c, "qemu.d/storaged");

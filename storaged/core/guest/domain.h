@@ -44,6 +44,8 @@ FsSeen domain_look_history(const Core *c, const char *folder, const char *name);
 FsSeen domain_look_all(const Core *c, const char *name);
 /* Appends the names of those that are defined ("etc") or active ("run"), by libvirt's files. */
 int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err);
+/* Whether its next start would restore its memory. */
+bool domain_has_managed_save(const Core *c, const char *name);
 /* Whether libvirt has a hook where ours belongs. */
 bool domain_has_hook(const Core *c);
 /* Its QEMU, or 0. It does not ask libvirt. */

@@ -105,11 +105,11 @@ static void note_outdated(Job *j, const char *uuid, json_object *record)
                                          NULL);
 }
 
-static int write_firmware(Job *j, const char *uuid, const char *xml, json_object *record, struct storaged_error *err)
+static int write_firmware(Job *j, const char *xml, json_object *record, bool replaces, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("xml", xml);
 
-        if (json_add_bool01(args, "replace", !is_ours(j, record) && !is_outdated(j, uuid, record)) < 0 ||
+        if (json_add_bool01(args, "replace", replaces) < 0 ||
             json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
                 return error_oom(err);
         return job_domain_call(j, "write-firmware", NULL, args, NULL, err);
@@ -231,12 +231,16 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
         return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
 }
 
-bool job_domain_has_published_snapshots(Job *j, const char *uuid)
+int job_domain_get_published_snapshots(Job *j, const char *uuid, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
+        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
 
-        return job_record_read(j, RECORD_DOMAIN, uuid, &record, &(struct storaged_error) STORAGED_ERROR_INIT) >= 0 &&
-               is_ours(j, record) && json_get(record, "snapshots");
+        if (r < 0 || !is_ours(j, record) || !json_get(record, "snapshots"))
+                return r;
+        *ret = json_object_new_object();
+        return json_copy_members(*ret, record, (const char *[]) { "snapshots", "current", NULL }) < 0 ? error_oom(err)
+                                                                                                      : 0;
 }
 
 /* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
@@ -251,7 +255,7 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
         if (r < 0 || !record || (is_ours(j, record) && !is_new))
                 return r;
         if (!d.is_active && json_get(record, "firmware"))
-                r = write_firmware(j, d.uuid, xml, record, err);
+                r = write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err);
         if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
                 note_outdated(j, d.uuid, record);
         /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
@@ -263,6 +267,22 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
         log_warning("%s", err->text);
         job_log(j, "warning: %s", err->text);
         return 0;
+}
+
+int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = job_domain_read(j, name, &d, err) ?: job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        const Member *last = membership_find(job_get_core(j)->members, json_get_string(record, "node") ?: "");
+
+        if (r < 0 || !record || is_ours(j, record) || (last && last->is_online))
+                return r;
+        if (json_get(record, "firmware") && !d.is_active)
+                r = write_firmware(j, d.xml, record, false, err);
+        if (r >= 0 && json_get(record, "snapshots") && str_eq(json_get_string(record, "xml"), d.xml))
+                r = job_domain_call(j, "domain-add-snapshots", name, record, NULL, err);
+        return r == -EIO ? 0 : r;
 }
 
 /* --- all of them. Core.published_domains is {NAME: {"seen", "bytes"}}, so only what has changed is read. */
@@ -306,6 +326,9 @@ static int publish_changed(Job *j, Round *round, const char *name, struct storag
         if (r < 0 || strlist_has(&round->under_ha, uuid))
                 return r == -ESRCH ? 0 : r;
         r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+        if (r >= 0 && !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
+            domain_look(job_get_core(j), "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME))
+                r = job_domain_inherit(j, name, err); /* it has just been defined */
         /* Many nodes may define a guest. One that only finds it at its start leaves the record alone. */
         if (r < 0 || (old && !is_ours(j, old) && !round->before && !json_get_bool(domain, "active", false)))
                 return r;

@@ -18,10 +18,12 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
 /* This node no longer has the guest. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
-/* Whether the cluster has snapshots of this guest, as this node has published them. */
-bool job_domain_has_published_snapshots(Job *j, const char *uuid);
+/* {"snapshots", "current"?}, as this node has published them. *ret is untouched if there are none. */
+int job_domain_get_published_snapshots(Job *j, const char *uuid, json_object **ret, struct storaged_error *err);
 /*
  * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with
  * this definition. `is_new`: it was just defined, so it lacks them even if this node was the last to publish them.
  */
 int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err);
+/* A guest that was defined by hand gets the firmware state and snapshots that it lacks from its dead node's copy. */
+int job_domain_inherit(Job *j, const char *name, struct storaged_error *err);

@@ -12,6 +12,7 @@
 #include "core/nodes/stream.h"
 
 #define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
+#define SNAPSHOTS_SIZE_MAX (192u << 10)
 
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
 {
@@ -160,6 +161,9 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
                 r = job_migrate_check_disks(j, g, request->target, &copied, err);
         if (r >= 0)
                 r = fill_journal(j, g, request->target, ret, err);
+        /* HA restores more of them from the cluster's copy. */
+        if (request->snapshots && strlen(json_text(request->snapshots) ?: "") <= SNAPSHOTS_SIZE_MAX)
+                ret->snapshots = json_object_get(request->snapshots);
         if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)
                 return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
         return r;

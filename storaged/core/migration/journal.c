@@ -37,6 +37,7 @@ static const JsonField fields[] = {
         JSON_BOOL(Migration, has_autostart, "autostart", JSON_ALWAYS),
         JSON_STRING(Migration, xml, "xml"),
         JSON_TREE(Migration, checkpoints, "checkpoints"),
+        JSON_TREE(Migration, snapshots, "snapshots"),
         JSON_STRINGS(Migration, volumes, "volumes", JSON_ALWAYS),
         JSON_STRUCTS(Migration, disks, "disks", disk_fields),
         { 0 },

@@ -43,6 +43,7 @@ typedef struct Migration {
         bool is_transient; /* the source defines it meanwhile, or libvirt would forget why it has ended */
         bool has_autostart;
         char *xml;                /* its definition */
+        json_object *snapshots;   /* of MigrationRequest */
         json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
         StrList volumes;          /* those with tickets */
         VEC(LocalDisk) disks;

@@ -174,12 +174,15 @@ static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
         return check_disks(j, m, err) ?: migration_get_manager()->admit(j, m->name, err);
 }
 
-/* Without its checkpoints the guest runs as well, so a libvirt that refuses them does not fail the migration. */
-static void set_checkpoints(Job *j, const Migration *m)
+/* Without its snapshots and checkpoints the guest runs as well, so a libvirt that refuses them does not fail the
+ * migration. */
+static void set_history(Job *j, const Migration *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *args = NULL;
 
+        if (m->snapshots && job_domain_call(j, "domain-add-snapshots", m->name, m->snapshots, NULL, &why) < 0)
+                log_warning("%s", why.text);
         if (!m->checkpoints)
                 return;
         args = json_with(json_object_new_object(), "checkpoints", json_object_get(m->checkpoints));
@@ -193,7 +196,7 @@ static int define(Job *j, const Migration *m, struct storaged_error *err)
         int r = m->is_transient ? 0 : job_domain_define(j, m->xml ?: "", err) ?: job_domain_do(j, m->name, autostart, err);
 
         if (r >= 0)
-                set_checkpoints(j, m);
+                set_history(j, m);
         return r;
 }
 

@@ -120,7 +120,7 @@ static int check_member_gone(const Core *c, const Member *m, struct storaged_err
                                        "node '%s' may be running with a quorum of its own (%s): run `pvesm fence %s`, "
                                        "or power it off and remove it with `pvecm delnode`",
                                        m->name, option ?: "this side has no majority", m->name);
-        if (out_s < c->gone_after_s)
+        if (out_s < c->gone_after_s && !m->is_confirmed_off)
                 return error_set_param(err, -EBUSY, "dead-node",
                                        "node '%s' left the cluster %llu s ago, and is not fenced: run `pvesm fence "
                                        "%s`, or power it off and try again in %llu s (--gone-after is %u s)",

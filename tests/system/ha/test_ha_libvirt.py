@@ -112,6 +112,14 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.results(self.n1, "hastart"), "its start has ended")
         self.ha("set", "vm:web", "--max_relocate", "0")
         self.n1.libvirtd.kill()
+        self.n1.d.stop()
+        self.n1.start()
+        Path(self.n1.root, "etc/default").mkdir(exist_ok=True)
+        Path(self.n1.root, "etc/default/libvirt-guests").write_text("SHUTDOWN_TIMEOUT=1\n")
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "n1 is back")
+        self.wait(lambda: self.results(self.n1, "hastop"), "it can't be asked to shut down")
+        self.wait_runs("web", self.n1)
+        self.wait_reported()
         os.kill(self.n1.pid_of("web"), signal.SIGKILL)
         self.wait_runs("web", self.n2, self.n3)
 
@@ -342,6 +350,49 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: "if a blockcommit has ended" in self.ha("status").out, "HA names the base")
         self.assertEqual(self.running("web"), [])
+
+    def test_a_relocation_loses_neither_saved_memory_nor_a_late_snapshot(self):
+        self.n1.virsh("start", "web")
+        self.n1.virsh("managedsave", "web")
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "it is adopted")
+        self.wait(lambda: "its memory is saved" in self.n1.d.log, "n1 keeps it")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.results(self.n1, "hastart"), "it runs")
+        self.ha("relocate", "vm:web", "n2")
+        self.wait(lambda: self.n1.d.get("/nodes/n1/tasks", typefilter="hastop", source="active"), "the stop has begun")
+        self.n1.virsh("snapshot-create-as", "web", "late", "--disk-only")
+        os.kill(self.n1.pid_of("web"), signal.SIGTERM)
+        self.wait(lambda: self.results(self.n2, "hastart"), "it runs on n2")
+        for verb in ("domblklist", "snapshot-list"):
+            self.assertIn("late", self.n2.virsh(verb, "web").out)
+
+    def test_a_guest_that_is_removed_keeps_its_snapshots_in_a_migration_and_after_its_nodes_death(self):
+        self.use_qcow2()
+        self.n1.virsh("snapshot-create-as", "web", "first")
+        with self.n2.libvirtd.hanging_in("started") as wait_hanging:
+            self.migrate_to_n2()
+            wait_hanging()
+            self.ha("remove", "vm:web")
+        self.wait(lambda: self.results(self.n1, "hamigrate"), "it has moved")
+        self.assertIn("first", self.n2.virsh("snapshot-list", "web").out)
+
+        self.n2.virsh("destroy", "web")
+        self.edit(self.n2, "<os>", "<os firmware='efi'>")
+        Path(self.n2.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd").write_bytes(b"keys")
+        self.ha("add", "vm:web", "--state", "disabled")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        self.n2.d.pvesm("activate", self.volid)
+        self.n2.wait_unlocked()
+        self.n2.lose_power()
+        self.wait(lambda: self.ha("confirm-off", "n2", check=False).rc == 0, "n2 is off")
+        self.n3.d.pvesm("ha", "remove", "vm:web")
+        self.n3.virsh("define", Path(self.n3.root, "var/lib/storaged/ha-definitions/vm:web.removed.xml"))
+        self.wait(lambda: "first" in self.n3.virsh("snapshot-list", "web").out, "it has inherited")
+        self.assertEqual(Path(self.n3.root, "var/lib/libvirt/qemu/nvram/web_VARS.fd").read_bytes(), b"keys")
+        self.ha("add", "vm:web", "--state", "disabled")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted again")
+        self.n3.d.pvesm("activate", self.volid, "--force")
 
     def test_a_stop_under_way_follows_later_commands(self):
         def begin_stop():

@@ -425,9 +425,28 @@ static void a_manager_stays_in_office_unless_it_is_fenced(void **state)
         assert_int_equal(ha_elect(4, 4, 0), 2);
 }
 
+static void maintenance_waits_for_a_backup_and_can_be_repeated(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, "vm: web\n", "", "");
+
+        (void) state;
+        f->c.now_usec = f->c.pulse_usec = T0;
+        f->node_records[0].is_in_maintenance = f->records[0].is_evacuating = true;
+        f->records[0].failed_moves = 1;
+        for (int is_busy = 1; is_busy >= 0; is_busy--) {
+                f->facts[0].has_block_job = is_busy;
+                assert_int_equal(ha_decide(&f->c, &f->d), 0);
+                assert_int_equal(f->d.records[0].state, is_busy ? HA_STATE_STARTED : HA_STATE_MIGRATE);
+                ha_decision_deinit(&f->d);
+        }
+        assert_int_equal(ha_command_maintenance(&f->c, 0, true, &f->d, NULL), 0);
+        assert_int_equal(f->d.records[0].failed_moves, 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),
                 cmocka_unit_test(a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one),

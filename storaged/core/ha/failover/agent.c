@@ -244,6 +244,8 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned 
                         return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
                         resident_begin(r, step);
+                else if (r->sync_retry_usec > now_usec() && !resident_has_new_firmware(r))
+                        return MAX(r->sync_retry_usec - now_usec(), 1);
                 else if (resident_needs_sync(r) || resident_has_new_firmware(r))
                         resident_begin(r, HA_STEP_WAIT);
         }

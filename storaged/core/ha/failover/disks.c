@@ -221,6 +221,21 @@ int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *
         return r;
 }
 
+static enum ha_disks_place locate(const Core *c, const VolumeRecords *v)
+{
+        const char *holders[2];
+        size_t n = volume_list_other_holders(v, c->node, holders), n_off = 0;
+
+        if (!is_elsewhere(v, c->node))
+                return volume_is_free(v) ? HA_DISKS_FREE : HA_DISKS_HERE;
+        for (size_t i = 0; i < n; i++) {
+                const Member *m = membership_find(c->members, holders[i]);
+
+                n_off += m && m->is_confirmed_off;
+        }
+        return n > 0 && n_off == n ? HA_DISKS_ORPHANED : HA_DISKS_ELSEWHERE;
+}
+
 int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_FREE;
@@ -231,8 +246,8 @@ int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret
 
                 if (r < 0)
                         return r;
-                if (!volume_is_free(v))
-                        place = is_elsewhere(v, job_get_core(j)->node) ? HA_DISKS_ELSEWHERE : HA_DISKS_HERE;
+                if (locate(job_get_core(j), v) > place)
+                        place = locate(job_get_core(j), v);
         }
         *ret = place;
         return 0;

@@ -24,6 +24,7 @@ int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *
 enum ha_disks_place {
         HA_DISKS_FREE,
         HA_DISKS_HERE,      /* this node holds some, and no other node holds any */
+        HA_DISKS_ORPHANED,  /* all other holders are confirmed to be off */
         HA_DISKS_ELSEWHERE, /* another node holds one */
 };
 

@@ -390,7 +390,16 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
                 return error_set(err, -ENOLINK, "it has not joined in this boot");
         ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
         log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
-        return write_if_raised(j, &s, &n, err);
+        for (int i = 0; r >= 0 && n.shutdown == HA_SHUTDOWN_MIGRATE && i < s.policy.n_resources; i++) {
+                HaRecord *record = &s.records[i];
+
+                if (record->owner != s.self || record->failed_moves == 0)
+                        continue;
+                record->failed_moves = 0; /* what has kept it here may be over */
+                record->number++;
+                r = job_ha_store_write_record(j, &s, i, record, err);
+        }
+        return r < 0 ? r : write_if_raised(j, &s, &n, err);
 }
 
 static const Resident *find_active(const HaAgent *a)

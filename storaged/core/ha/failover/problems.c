@@ -126,12 +126,14 @@ static void check_namesakes(Problems *list, const HaView *v, int i)
 }
 
 /* Only the owner knows this: a full cluster directory would not take its report either. */
-static void check_firmware(Problems *list, const char *id)
+static void check_copies(Problems *list, const char *id)
 {
         const Resident *r = resident_find(list->core, id);
         const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
 
-        if (r && r->is_owner && r->firmware_error)
+        if (r && r->is_owner && r->is_managed && r->sync_error)
+                problem_add(list, &p, "%s may fail over with an old definition: %s", id, r->sync_error);
+        else if (r && r->is_owner && r->firmware_error)
                 problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
                             r->firmware_error);
 }
@@ -145,9 +147,9 @@ static void check_halted(Problems *list, const char *id)
         const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
         const Resident *r = resident_find(list->core, id);
         AUTO(freep)
-        char *status =
-                r && resident_is_domain(r) && r->is_wanted && r->pid > 0 ? domain_read_status(list->core, r->guest.name)
-                                                                         : NULL;
+        char *status = r && resident_is_domain(r) && r->is_wanted && r->pid > 0
+                               ? domain_read_status(list->core, r->guest.name)
+                               : NULL;
 
         for (size_t i = 0; status && i < ELEMENTSOF(states); i++)
                 if (strstr(status, states[i]))
@@ -172,7 +174,7 @@ static void check_cluster(Problems *list, const HaView *v)
                 check_resource(list, v, i, d.statuses[i]);
                 check_namesakes(list, v, i);
                 check_halted(list, v->store.policy.resources[i].section->id);
-                check_firmware(list, v->store.policy.resources[i].section->id);
+                check_copies(list, v->store.policy.resources[i].section->id);
         }
 }
 

@@ -79,6 +79,7 @@ void resident_free(HaAgent *a, Resident *r)
         free(r->error);
         free(r->logged);
         free(r->unfit);
+        free(r->sync_error);
         free(r->firmware_error);
         strlist_deinit(&r->firmware);
         (void) sd_event_source_disable_unref(r->firmware_timer);
@@ -386,6 +387,7 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
         r->sync_usec = now_usec();
         if (n < 0)
                 return n;
+        free(TAKE(r->sync_error));
         r->synced = before;
         r->profiled = live;
         r->has_new_config = false;
@@ -404,12 +406,21 @@ static int clean_up(Job *j, Resident *r, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-/* The next node must get the firmware's last state. */
+/* The next node must get the last state of the guest, which may have changed while it shut down. */
+static int hand_over(Job *j, Resident *r, struct storaged_error *err)
+{
+        if (!resident_is_domain(r))
+                return 0;
+        if (domain_has_managed_save(r->core, r->guest.name))
+                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+        return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err);
+}
+
 static int answer_stopped(Job *j, Resident *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (r->record.state == HA_STATE_RELOCATE && save_firmware(j, r, &why) < 0)
+        if (r->record.state == HA_STATE_RELOCATE && hand_over(j, r, &why) < 0)
                 return answer(r, HA_OUTCOME_FAILED, &why);
         return answer(r, HA_OUTCOME_STOPPED, NULL);
 }
@@ -441,7 +452,7 @@ static int check_recovery(Job *j, const Resident *r, const StrList *volumes, str
         enum ha_disks_place place = HA_DISKS_FREE;
         int n = r->guest.runner->check_recovery ? job_ha_disks_locate(j, volumes, &place, err) : 0;
 
-        return n < 0 || place != HA_DISKS_ELSEWHERE ? n : r->guest.runner->check_recovery(j, &r->guest, err);
+        return n < 0 || place < HA_DISKS_ORPHANED ? n : r->guest.runner->check_recovery(j, &r->guest, err);
 }
 
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
@@ -512,23 +523,30 @@ static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
         return r->core->ha_agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
 }
 
-/* 1: the stop is no longer wanted. */
+/* 1: it runs on, because the stop is no longer wanted, or is for a move and the guest could not be asked. */
 static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_error *err)
 {
         const uint64_t begun_usec = now_usec();
+        bool was_asked = false;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n = 0;
 
         while (n >= 0 && is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
                 const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
 
-                if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0 &&
-                    why.code != -ETIMEDOUT)
+                if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0)
                         job_log(j, "warning: %s", why.text);
+                else
+                        was_asked = true;
                 n = wait_for_end(j, r, next_usec, err);
                 if (n >= 0 && is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
                         return 1;
+                if (n >= 0 && resident_needs_sync(r))
+                        (void) synchronize(j, r, &why); /* the next turn tries again */
         }
+        if (n >= 0 && is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
+            !r->core->ha_agent->is_stopping)
+                return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
         if (n >= 0 && is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
                 n = kill_copy(j, r, err);
@@ -557,8 +575,8 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
         else if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
         n = end_copy(j, r, timeout_s, err);
-        if (r->core->ha_agent->is_stopping && r->firmware.n > 0)
-                (void) save_firmware(j, r, &why);
+        if (r->core->ha_agent->is_stopping && r->is_owner)
+                (void) hand_over(j, r, &why);
         /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
         if (n != 0 || r->is_starting || r->core->ha_agent->is_stopping)
                 return MIN(n, 0);
@@ -578,26 +596,36 @@ static void on_taken(void *resident)
         duty_want(r->core, &ha_agent_duty, 0);
 }
 
-/* libvirt migrates no guest with snapshots. The next synchronization restores them, on whichever node has it then. */
-static int drop_snapshots(Job *j, const Resident *r, struct storaged_error *err)
+/* libvirt migrates no guest with snapshots. After a crash, the next synchronization restores them from the cluster. */
+static int migrate_with_snapshots(Job *j, Resident *r, enum migration_outcome *ret, struct storaged_error *err)
 {
-        if (ha_has_older_node(r->core) || !job_domain_has_published_snapshots(j, r->uuid.text))
-                return 0;
-        definition_forget(r->core, r->guest.id);
-        return job_domain_call(j, "domain-drop-snapshots", r->guest.name, NULL, NULL, err);
+        MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken, .userdata = r };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *snapshots = NULL;
+        int n = ha_has_older_node(r->core) ? 0 : job_domain_get_published_snapshots(j, r->uuid.text, &snapshots, err);
+
+        if (n >= 0 && snapshots) {
+                definition_forget(r->core, r->guest.id);
+                n = job_definition_set_aside(j, r->guest.id, r->guest.name, err)
+                            ?: job_domain_call(j, "domain-drop-snapshots", r->guest.name, NULL, NULL, err);
+        }
+        request.snapshots = snapshots;
+        if (n >= 0)
+                n = job_migrate_guest(j, &request, ret, err);
+        job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
+        if (snapshots && *ret != MIGRATION_MOVED)
+                (void) job_domain_call(j, "domain-add-snapshots", r->guest.name, snapshots, NULL, &ignored);
+        return n;
 }
 
 static int migrate(Job *j, Resident *r, struct storaged_error *err)
 {
-        const MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken,
-                                           .userdata = r };
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum migration_outcome outcome = MIGRATION_STAYED;
         int n = 0, result = synchronize(j, r, &why);
 
         if (result >= 0)
-                result = drop_snapshots(j, r, &why) ?: job_migrate_guest(j, &request, &outcome, &why);
-        job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
+                result = migrate_with_snapshots(j, r, &outcome, &why);
         while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);
         if (n >= 0)
@@ -684,6 +712,19 @@ static int check_leases(Job *j, Resident *r, struct storaged_error *err)
         return n;
 }
 
+/* A failure must not hold up the orders for the guest. */
+static void catch_up(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (synchronize(j, r, &why) >= 0 || why.code == -ECANCELED)
+                return;
+        if (!str_eq(r->sync_error, why.text))
+                log_warning("%s: %s", r->guest.id, why.text);
+        (void) str_set(&r->sync_error, why.text);
+        r->sync_retry_usec = now_usec() + RETRY_USEC;
+}
+
 static int look(Job *j, Resident *r, struct storaged_error *err)
 {
         bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
@@ -707,7 +748,9 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
         r->is_known = true;
         if (resident_has_new_firmware(r))
                 (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
-        return resident_needs_sync(r) ? synchronize(j, r, err) : 0;
+        if (resident_needs_sync(r))
+                catch_up(j, r);
+        return job_check_stop(j, err);
 }
 
 /* --- the job */

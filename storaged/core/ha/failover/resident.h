@@ -31,6 +31,8 @@ typedef struct Resident {
         HaUuid uuid;               /* of the domain with its name */
         enum ha_identity identity; /* a namesake counts as neither defined nor running */
         uint64_t sync_usec;        /* when a synchronization last ended */
+        uint64_t sync_retry_usec;  /* when one that has failed is repeated */
+        char *sync_error;          /* why it has */
         FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
         StrList firmware;             /* the files with its UEFI variables and TPM state */

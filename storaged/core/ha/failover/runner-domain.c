@@ -137,8 +137,10 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
 
 static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
 {
-        int r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
+        int r = is_guarded ? 0 : job_domain_inherit(j, g->name, err);
 
+        if (r >= 0)
+                r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
         /* It may have been added by an edit of resources.cfg, or have been ignored meanwhile. */
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }

@@ -196,7 +196,9 @@ static unsigned get_stop_timeout(Job *j, const HaGuest *g)
 
 static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
 {
-        return job_unit(j, "stop", g->name, timeout_s, NULL, err);
+        int r = job_unit(j, "stop", g->name, timeout_s, NULL, err);
+
+        return r == -ETIMEDOUT ? 0 : r; /* systemd goes on */
 }
 
 /* Without the stop, systemd might restart it. */

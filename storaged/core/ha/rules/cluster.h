@@ -174,6 +174,7 @@ typedef struct HaFacts {
         size_t n_optional; /* it starts without so many at their end */
         uint64_t memory;   /* bytes */
         bool can_migrate;
+        bool has_block_job;   /* such as a backup, during which it does not migrate */
         bool is_tied;         /* some of its data are only on its owner */
         uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */
         HaNodeSet namesakes;  /* where another domain has its name, so that libvirt would refuse it */

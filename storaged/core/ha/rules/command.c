@@ -123,6 +123,9 @@ int ha_command_maintenance(const HaCluster *c, int node, bool is_on, HaDecision 
         if (ha_decision_init(ret, c) < 0)
                 return error_oom(err);
         ret->nodes[node].is_in_maintenance = is_on;
+        for (int i = 0; is_on && i < c->policy->n_resources; i++)
+                if (ret->records[i].owner == node)
+                        ret->records[i].failed_moves = 0;
         ha_decision_finish(ret, c);
         return 0;
 }

@@ -172,6 +172,9 @@ static void keep_running(HaRound *round, int i)
         if (choice.node != r->owner && !round->c->facts[i].can_migrate &&
             round->c->facts[i].unfit & ha_node_bit(choice.node))
                 round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node }; /* a try would stop it */
+        else if (choice.node != HA_NONE && choice.node != r->owner && r->failed_moves > 0 &&
+                 round->c->facts[i].has_block_job && round->d->nodes[r->owner].shutdown == HA_SHUTDOWN_NONE)
+                set_reason(round, i, HA_REASON_RETRY); /* when that job has ended */
         else if (choice.node != HA_NONE && choice.node != r->owner)
                 (void) try_move(round, i, choice.node);
         else if (choice.status.reason != HA_REASON_NONE)
