@@ -8,6 +8,7 @@
 #include <ctype.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/macro.h"
 #include "core/config/config.h"
 #include "core/guest/places.h"
@@ -16,6 +17,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "core/storage/storage.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -48,7 +50,7 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
                         return error_oom(err);
         ret->carries_firmware = !ha_has_older_node(c);
         GUEST_EACH_NEED (n, &ret->guest)
-                if (n->is_unresolved && n->is_drive)
+                if (n->is_unresolved && n->is_drive && !n->is_cdrom)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
                                          n->path);
         return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
@@ -261,14 +263,33 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
         return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
 }
 
+static bool is_silent(Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (volid_is_on(n->volid, c->config->storages[i]->id))
+                        return n->is_unresolved ||
+                               storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE;
+        return n->is_unresolved;
+}
+
+/* libvirt skips an optional medium that is missing, but waits for one on a mount that hangs. So that is ejected. */
 static int make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
-        GUEST_EACH_NEED (n, &p->guest)
-                if (need_is_current(n) && n->is_configured && is_dispensable(n) && !is_shared(n, &p->shared) &&
-                    json_add_bool01(json_ensure(args, "slots", json_object_new_object), n->slot, true) < 0)
+        GUEST_EACH_NEED (n, &p->guest) {
+                const bool ejects =
+                        n->is_cdrom && n->is_optional && !p->domain.is_active && is_silent(job_get_core(j), n);
+
+                if (!need_is_current(n) || !n->is_configured ||
+                    (!ejects && (!is_dispensable(n) || n->is_unresolved || is_shared(n, &p->shared))))
+                        continue;
+                if (ejects)
+                        log_warning("guest %s: ejecting %s, whose storage does not answer", name, n->volid ?: n->path);
+                if (json_add_string(json_ensure(args, "slots", json_object_new_object), n->slot,
+                                    ejects ? "eject" : "keep") < 0)
                         return error_oom(err);
+        }
         if (!json_get(args, "slots"))
                 return 0;
         return job_domain_call(j, "domain-make-optional", name, args, NULL, err)

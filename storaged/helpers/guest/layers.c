@@ -320,10 +320,11 @@ typedef struct Search {
 } Search;
 
 /* The folders of other guests, backups and templates may be many, and a container's is its own. */
-static bool may_hold_overlays(const char *name)
+static bool may_hold_overlays(const Search *s, const char *dir, const char *name)
 {
-        return name[strspn(name, "0123456789")] && !str_eq(name, "dump") && !str_eq(name, "template") &&
-               !str_eq(name, "private");
+        if (str_ends_with(dir, "/images") && !name[strspn(name, "0123456789")])
+                return strstr(s->image, name) != NULL;
+        return !str_eq(name, "dump") && !str_eq(name, "template") && !str_eq(name, "private");
 }
 
 static int search_directory(const Search *s, const char *dir, unsigned levels)
@@ -337,7 +338,7 @@ static int search_directory(const Search *s, const char *dir, unsigned levels)
                 uint64_t written_ns;
                 struct stat st;
 
-                if (is_ignored(name) || json_get(s->except, name) || !may_hold_overlays(name))
+                if (is_ignored(name) || json_get(s->except, name) || !may_hold_overlays(s, dir, name))
                         continue;
                 if (str_printf(&path, "%s/%s", dir, name) < 0)
                         return -ENOMEM;

@@ -244,7 +244,12 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         for image in images:
             image.unlink()
+        images[0].symlink_to(self.dead.path + "/windows.iso")
+        self.dead.hang()
+        self.addCleanup(self.dead.resume)
         heir = self.wait_runs("web", self.n3)
+        self.dead.resume()
+        images[0].unlink()
         self.n2.libvirtd.process.send_signal(signal.SIGCONT)
         images[0].write_bytes(bytes(1 << 20))
         heir.virsh("attach-disk", "web", str(images[0]), "vdb", "--config")
@@ -310,8 +315,8 @@ class Libvirt(LibvirtCase):
         # The closest call: the overlay was last written in the second in which the definition was published.
         os.utime(self.disk, (published - 1, published - 1))
         os.utime(overlay, (published, published))
-        rival = self.images / "snapshots/web.qcow2"
-        rival.parent.mkdir()
+        rival = self.images / "snapshots/images/100/web.qcow2"
+        rival.parent.mkdir(parents=True)
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.disk, str(rival))
         self.wait(lambda: "may have its last writes" in self.ha("status").out, "HA can't choose between two overlays")
         self.assertEqual(self.running("web"), [])

@@ -144,10 +144,15 @@ static int make_optional(virDomain *domain, json_object *slots, struct storaged_
                 return r;
         DISK_EACH (disk, doc) {
                 xmlNode *source = xml_child(disk, "source");
+                const char *action =
+                        source ? json_get_string(slots, xml_get(xml_child(disk, "target"), "dev") ?: "") : NULL;
 
-                if (source && json_get(slots, xml_get(xml_child(disk, "target"), "dev") ?: "") &&
-                    !xml_get(source, "startupPolicy"))
+                if (str_eq(action, "eject")) {
+                        xml_remove(source);
+                        has_changed = true;
+                } else if (action && !xml_get(source, "startupPolicy")) {
                         has_changed |= xml_set(source, "startupPolicy", "optional");
+                }
         }
         return has_changed ? domain_store(virDomainGetConnect(domain), doc, err) : 0;
 }
