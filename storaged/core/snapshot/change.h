@@ -94,7 +94,7 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err);
 
 /* --- in-place.c: the same for disks without chains */
-bool in_place_is_possible(const Core *core, const Need *n);
+bool in_place_is_possible(const Core *core, const Guest *g, const Need *n);
 /* Whether QEMU has to make the change, rather than the storage. */
 bool in_place_is_file(const Core *core, const ChangeDisk *d);
 /* -EBUSY during a move or a migration. */

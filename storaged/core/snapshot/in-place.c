@@ -18,13 +18,16 @@ static const StorageConfig *find_storage(const Core *core, const char *volid)
         return s && s->type ? s : NULL;
 }
 
-bool in_place_is_possible(const Core *core, const Need *n)
+bool in_place_is_possible(const Core *core, const Guest *g, const Need *n)
 {
         const StorageConfig *s = find_storage(core, n->volid);
         const Feature *raw = s ? type_find_feature(s->type, "raw", false) : NULL;
 
         if (!s || !n->is_attached || volid_is_overlay(n->volid))
                 return false;
+        GUEST_EACH_NEED (layer, g) /* a chain stays one, whatever its storage says now */
+                if (need_is_on_snapshot_of(layer, n->volid))
+                        return false;
         if (s->type->naming == STORAGED_NAMING_FILE)
                 return str_eq(n->format, "qcow2") && str_ends_with(n->volid, ".qcow2") && !storage_has_chains(s);
         return raw && (raw->current & STORAGED_FEATURE_SNAPSHOT) && !change_can_be_live(core, n->volid);

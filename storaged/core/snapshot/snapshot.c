@@ -105,7 +105,7 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
                 return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
         if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
                 return "is an overlay: wait for the end of the backup, or merge it";
-        if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), n))
+        if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
                 return "can't have a snapshot while the guest runs: stop the guest, or move the disk";
         if (is_new && c->needs.n > 0 && is_live(j, n) != is_live(j, c->needs.items[0]))
                 return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
@@ -246,7 +246,7 @@ static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct sto
 /* Whether its snapshots are inside a file that QEMU has open. */
 static bool is_inside(const Job *j, const Command *c, size_t i)
 {
-        return in_place_is_possible(job_get_core(j), c->needs.items[i]) &&
+        return in_place_is_possible(job_get_core(j), c->found, c->needs.items[i]) &&
                in_place_is_file(job_get_core(j), &c->change->disks.items[i]);
 }
 
@@ -403,8 +403,9 @@ static bool can_be_told(const Guest *g, const char *volid)
 {
         const Need *n = guest_find_drive(g, volid);
 
-        return g->owner == GUEST_LIBVIRT && !g->problem && !g->pinned && g->pid > 0 && n && n->is_attached &&
-               need_is_unshared(n) && !n->pinned && str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
+        return g->owner == GUEST_LIBVIRT && !g->problem && !str_eq(g->pinned, GUEST_IN_BACKUP) && g->pid > 0 && n &&
+               n->is_attached && need_is_unshared(n) && !n->pinned &&
+               str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
 }
 
 static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)

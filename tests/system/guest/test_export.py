@@ -71,6 +71,16 @@ class InPlace(WithLibvirt, DaemonTest):
     def snapshot(self, verb, *name, check=True):
         return self.d.pvesm("guest", "snapshot", verb, "web", *name, check=check)
 
+    def test_a_chain_gets_no_inner_snapshot(self):
+        self.virsh("destroy", "web")
+        path = self.d.get("/storage/two")["path"]
+        for has_chains in "10":
+            self.d.pvesm("remove", "two")
+            self.d.pvesm("add", "dir", "two", "--path", path, "--content", "images", "--snapshot-as-volume-chain", has_chains)
+            self.snapshot("add", "old" + has_chains)
+        self.virsh("start", "web")
+        self.assertIn("stop the guest", self.snapshot("add", "new", check=False).err)
+
     def test_snapshots_and_a_larger_disk(self):
         self.d.pvesm("resize", self.second, "+16M")
         self.assertIn(str(32 << 20), self.virsh("domblkinfo", "web", "vdb"))

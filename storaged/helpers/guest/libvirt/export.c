@@ -121,6 +121,9 @@ static int op_prepare(const Export *x)
         DISK_EACH (disk, doc)
                 if (r >= 0 && xml_child(disk, "source") && !xml_child(disk, "readonly"))
                         r = add_disk(x, disk);
+                else if (r >= 0 && str_eq(xml_get(disk, "device"), "cdrom") &&
+                         xml_get(xml_child(disk, "source"), "file"))
+                        r = xml_set(xml_child(disk, "source"), "startupPolicy", "optional") ? 0 : -ENOMEM;
         r = r ?: add_firmware(x, doc);
         if (r >= 0)
                 r = (text = xml_to_text(doc)) ? add_file(x, DEFINITION, text, strlen(text)) : -ENOMEM;
@@ -187,8 +190,8 @@ static int name_socket(const Export *x, char **ret)
         AUTO(globfree) glob_t found = { 0 };
         char pattern[PATH_MAX];
 
-        (void) snprintf(pattern, sizeof(pattern), "%s/var/lib/libvirt/qemu/domain-%u-%.20s*", x->root,
-                        virDomainGetID(x->domain), virDomainGetName(x->domain));
+        (void) snprintf(pattern, sizeof(pattern), "%s/var/lib/libvirt/qemu/domain-%u-*", x->root,
+                        virDomainGetID(x->domain));
         if (glob(pattern, 0, NULL, &found) != 0)
                 return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
         return str_printf(ret, "%s/nbd", found.gl_pathv[0]);
