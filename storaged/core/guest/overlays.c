@@ -26,13 +26,11 @@ const Need *overlays_get(const Inventory *v, const char *volid)
         return NULL;
 }
 
-/* Adds what an image needs, if `location` is a volume. Takes its texts. */
+/* Adds what an image needs. Takes the texts of `location`. */
 static int add_overlay(Inventory *v, json_object *row, Need *location)
 {
         Need *n;
 
-        if (!location->volid)
-                return 0;
         if (VEC_PUSH(&v->overlays, (Need) { 0 }) < 0)
                 return -ENOMEM;
         n = &v->overlays.items[v->overlays.n - 1];

@@ -11,6 +11,7 @@
 #include "base/macro.h"
 #include "core/guest/agent.h"
 #include "core/guest/guest.h"
+#include "core/guest/overlays.h"
 #include "core/guest/places.h"
 #include "core/job/thread.h"
 #include "core/move/parts.h"
@@ -296,8 +297,11 @@ int move_file_remove(Job *j, const char *path, struct storaged_error *err)
 {
         AUTO(file_deinit) File f = { path };
         AUTO_JSON *args = TEXTS("path", path);
-        int r = args ? find_guests(j, &f, err) : error_oom(err);
+        int r = args ? find_guests(j, &f, err) ?: job_find_overlays(j, NULL, &f.guests, err) : error_oom(err);
 
+        VEC_EACH (n, &f.guests.overlays)
+                if (r >= 0 && json_push_unique(json_ensure(args, "bases", json_object_new_array), n->path ?: "") < 0)
+                        return error_oom(err);
         if (r >= 0 && f.is_needed)
                 return error_set(err, -EBUSY, "%s is still open, or a guest or another image needs it", path);
         return r < 0 ? r : job_agent(j, AGENT_QEMU, "remove-file", NULL, args, NULL, err);
@@ -325,8 +329,10 @@ static int check_foreign(Job *j, const File *f, const char *qemu_name, struct st
         AUTO(proc_result_deinit) ProcResult check = PROC_RESULT_INIT;
         int r;
 
-        if (HAS_SUFFIX(f->name, ".gz", ".xz", ".zst", ".bz2", ".zip", ".7z", ".tar", ".tgz", ".vma", ".ovf", ".iso"))
+        if (json_get_bool(f->found, "archive", false) || HAS_SUFFIX(f->name, ".lzo", ".ovf", ".iso"))
                 return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
+        if (json_get_bool(f->found, "truncated", false))
+                return error_set(err, -EINVAL, "can't read %s: %s", f->name, "it is truncated");
         if (json_get_bool(f->found, "refers", true))
                 return error_set(err, -EINVAL,
                                  "%s has an invalid header, or refers to other files: if you trust it, make one file "
@@ -360,6 +366,8 @@ static int take_layers(const File *f, json_object *layers, const char *qemu_name
                 r = r ?: strlist_adds(&s->snapshots, json_get_string(snapshot, "name") ?: "");
         if (r >= 0 && !json_get_bool(f->found, "device", false))
                 r = json_add_uint(f->found, "used", f->size ?: used);
+        if (r >= 0 && json_get(json_get(json_get(top, "format-specific"), "data"), "bitmaps"))
+                r = json_add_bool01(f->found, "bitmaps", true);
         if (r >= 0 && json_get_bool(top, "encrypted", false))
                 r = json_add_bool01(f->found, "image-encrypted", true);
         if (r < 0 || json_add_string(f->found, "format", json_get_string(top, "format")) < 0 ||

@@ -9,6 +9,7 @@
 #include <sys/vfs.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "base/procfs.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/lookup.h"
@@ -40,6 +41,32 @@ static bool follows_plain_header(const Window *w)
 
         return pread(w->fd, header, TAR_BLOCK, (off_t) w->offset - TAR_BLOCK) == TAR_BLOCK &&
                str_skip(header + TAR_MAGIC, "ustar") && strchr("0", header[TAR_TYPE]) && !strstr(header, "GNUSparse");
+}
+
+static bool is_archive(Window *w)
+{
+        static const char *const magics[] = { "\x1f\x8b\x08", "\3757zXZ", "\x28\xb5\x2f\xfd", "BZh", "PK\3\4",
+                                              "7z\xbc\xaf",   "VMA" };
+        char head[TAR_BLOCK + 1] = "";
+
+        (void) read_window(w, head, TAR_BLOCK, 0);
+        for (size_t i = 0; i < ELEMENTSOF(magics); i++)
+                if (str_skip(head, magics[i]))
+                        return true;
+        return str_skip(head + TAR_MAGIC, "ustar");
+}
+
+/* `qemu-img check` does not notice this, and QEMU reads zeroes instead of the missing blocks. */
+static bool is_truncated_vdi(Window *w, uint64_t file_size)
+{
+        enum { SIGNATURE = 16, DATA_OFFSET = 86, BLOCK_BYTES = 94, N_ALLOCATED = 97, N_WORDS };
+        uint32_t header[N_WORDS] = { 0 };
+
+        (void) read_window(w, header, sizeof(header), 0);
+        return le32toh(header[SIGNATURE]) == 0xbeda107f &&
+               w->offset + le32toh(header[DATA_OFFSET]) +
+                               (uint64_t) le32toh(header[BLOCK_BYTES]) * le32toh(header[N_ALLOCATED]) >
+                       file_size;
 }
 
 static bool is_same(const struct stat *st, const char *path)
@@ -132,6 +159,8 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
         if (r < 0 || json_add_uint(*ret, "ctime", get_version(&file.st)) < 0 ||
             json_add_uint(*ret, "file-size", (uint64_t) file.st.st_size) < 0 ||
             json_add_bool01(*ret, "device", S_ISBLK(file.st.st_mode)) < 0 ||
+            json_add_bool01(*ret, "truncated", is_truncated_vdi(&window, (uint64_t) file.st.st_size)) < 0 ||
+            json_add_bool01(*ret, "archive", is_archive(&window)) < 0 ||
             json_add_bool01(*ret, "network", is_on_network(fd)) < 0 ||
             json_add_bool01(*ret, "mounted", is_held_by_kernel(&file)) < 0)
                 return r < 0 ? r : -ENOMEM;
@@ -139,7 +168,7 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
                                image_probe(read_window, &window, &info) < 0 || image_refers_to_files(&info));
 }
 
-int image_file_remove(const char *path, struct storaged_error *err)
+int image_file_remove(const char *path, json_object *bases, struct storaged_error *err)
 {
         AUTO(lookup_deinit) Lookup file = { .real = realpath(path, NULL) };
         AUTO(freep)
@@ -154,6 +183,8 @@ int image_file_remove(const char *path, struct storaged_error *err)
         is_needed = procfs_each_file(find_reader, &file) != 0 || is_held_by_kernel(&file);
         JSON_EACH (overlay, overlays)
                 is_needed |= is_same(&file.st, json_get_string(overlay, "path"));
+        JSON_EACH (base, bases)
+                is_needed |= is_same(&file.st, json_object_get_string(base));
         if (is_needed)
                 return error_set(err, -EBUSY, "%s is still open, or a guest or another image needs it", path);
         return unlink(path) < 0 ? error_set(err, -errno, "can't remove %s: %m", path) : 0;

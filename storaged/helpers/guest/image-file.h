@@ -12,4 +12,4 @@
  */
 int image_file_inspect(json_object *args, json_object **ret, struct storaged_error *err);
 /* Removes a regular file, unless a process has it open or an image in its directory is built on it. */
-int image_file_remove(const char *path, struct storaged_error *err);
+int image_file_remove(const char *path, json_object *bases, struct storaged_error *err);

@@ -162,7 +162,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "inspect-file"))
                 return image_file_inspect(args, ret, err);
         if (str_eq(op, "remove-file"))
-                return image_file_remove(json_get_string(args, "path") ?: "", err);
+                return image_file_remove(json_get_string(args, "path") ?: "", json_get(args, "bases"), err);
         if (str_eq(op, "access"))
                 return layers_check_access(json_get_string(args, "path") ?: "", json_get_string(args, "model") ?: "",
                                            json_get(args, "writes"), err);

@@ -52,15 +52,20 @@ class Images(DaemonTest):
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.raw, overlay := self.tmp + "/overlay.img")
         run("qemu-img", "snapshot", "-c", "monday", old := self.convert("old.qcow2"))
         run("tar", "-czf", packed := self.tmp + "/packed.ova", "-C", self.tmp, "old.qcow2")
+        os.truncate(vdi := self.convert("cut.vdi"), 600 << 10)
         with open(self.raw, "r+b"):
             for file, text in ((cut, "can't read"), (overlay, "refers to other files"), (old, "--drop-snapshots"), (packed, "tar -xf"),
-                               (self.tmp, "neither a file"), (self.tmp + "/none", "No such file"), (self.raw, "open for writing"),
-                               *((shutil.copy(packed, f"{self.tmp}/{name}"), "not a disk image") for name in ("a.img.gz", "a.qcow2"))):
+                               (self.tmp, "neither a file"), (self.tmp + "/none", "No such file"), (self.raw, "open for writing"), (vdi, "truncated"),
+                               *((shutil.copy(packed, f"{self.tmp}/{name}"), "not a disk image") for name in ("a.box", "a.qcow2"))):
                 with self.subTest(file):
                     self.assertIn(text, self.d.pvesm("move", file, "st", check=False).err)
         self.has_copies()
         self.assertIn("another image needs it", self.d.pvesm("move", self.raw, "st", "--delete", "1").out)
         self.has_copies("vm-100-disk-0.raw")
+        os.mkdir(self.tmp + "/gold")
+        gold = shutil.copy(self.raw, self.tmp + "/gold")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", gold, self.d.path(self.d.alloc("st", 300, format="qcow2")))
+        self.assertIn("another image needs it", self.d.pvesm("move", gold, "st", "--delete", "1").out)
 
 
 @unittest.skipUnless(has_libvirt() and not IS_ASAN, "needs libvirtd, and no sanitizer")
