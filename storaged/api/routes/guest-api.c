@@ -10,6 +10,7 @@
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
+#include "core/guest/stranded.h"
 #include "core/hook/hook.h"
 #include "core/job/record.h"
 #include "wire/json.h"
@@ -233,6 +234,16 @@ static void handle_command(Request *r)
         guest_handle_if_permitted(r, PRIV_VM_POWER, run_command);
 }
 
+static void list_stranded(Request *r)
+{
+        stranded_list(r->core, on_guests, r);
+}
+
+static void recover(Request *r)
+{
+        run_command(r, request_get(r, "guest"));
+}
+
 static const ParamSpec export_params[] = {
         { .name = "directory",
           .flags = PARAM_REQUIRED,
@@ -256,6 +267,11 @@ const Route guest_routes[] = {
         { "POST", "/nodes/{node}/qemu/{guest}/export", export_params, .permission = PERMIT_ROOT,
           .description = "Writes the definition and the disks of a running libvirt guest to a directory.",
           .handler = handle_command, .op = GUEST_EXPORT },
+        { "POST", "/nodes/{node}/qemu/{guest}/status/recover", .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Starts the libvirt guest of an offline node on this one.", .handler = recover,
+          .op = GUEST_RECOVER },
+        { "GET", "/cluster/guests/stranded", .permission = PERMIT_FILTERED,
+          .description = "The libvirt guests of offline nodes, except those under HA.", .handler = list_stranded },
         { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,
           .description = "The guests of a node: their owners and states, and what they need from the storages.",
           .handler = list_guests },

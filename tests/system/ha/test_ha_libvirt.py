@@ -288,6 +288,28 @@ class Libvirt(LibvirtCase):
         self.n3.virsh("undefine", "web", "--snapshots-metadata")
         self.wait(lambda: not record.exists(), "the copy goes with the definition")
 
+    def test_a_stranded_guest_starts_once_its_disk_is_free(self):
+        def stranded():
+            return [(g["id"], g["node"]) for g in self.n2.d.get("/cluster/guests/stranded")]
+
+        def recover():
+            return self.n2.d.pvesm("guest", "recover", "web", check=False)
+
+        self.n2.d.stop()
+        self.n2.start("--gone-after", "1")
+        self.n1.virsh("start", "web")
+        self.wait(lambda: all(any(Path(self.n2.pve, "priv/storaged").glob(kind + "/*")) for kind in ("domains", "definitions")), "it is published")
+        self.assertIn("no offline node", recover().err)
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: stranded() == [("web", "n1")], "it is listed")
+        self.assertIn("may still write", recover().err)
+        self.assertEqual((self.n2.has("web"), stranded()), (False, [("web", "n1")]))
+        self.wait(lambda: self.n2.d.pvesm("activate", self.volid, "--force", check=False).rc == 0, "n1 counts as gone")
+        self.assertIn("virsh undefine web", recover().out)
+        self.assertTrue(self.n2.runs("web"))
+        self.assertEqual(stranded(), [])
+
     def test_a_disk_that_was_named_by_hand_migrates_and_fails_over(self):
         old = Path(self.disk)
         self.disk, self.volid = str(old.rename(old.parents[2] / "web01.img")), "shared:file/web01.img"

@@ -30,6 +30,13 @@ export function powerForms(guest: Guest): FormSpec[] {
   ];
 }
 
+export const recoverForm = (guest: Guest, nodes: string[]): FormSpec => ({
+  title: t('startOn'),
+  intro: t('startOnHelp', { name: labelOf(guest), node: guest.node }),
+  fields: [{ name: 'node', label: m('target'), options: oneOf(nodes), isRequired: true }],
+  run: ({ node }) => request('POST', path`/nodes/${String(node)}/qemu/${guest.id}/status/recover`),
+});
+
 const targetField = (storages: string[]) => ({
   name: 'target-storage',
   label: m('target'),

@@ -20,7 +20,7 @@ import { PageSection } from '../../pf';
 import { CONSOLE, resourceOf, useResources } from '../ha/queries';
 import { useAddResource } from '../ha/resource-form';
 import { Disks, disksOf, storageOf } from './disks';
-import { importForm, moveForm, powerForms } from './forms';
+import { importForm, moveForm, powerForms, recoverForm } from './forms';
 import { Migrate } from './migrate';
 import { aclPathOf, type Guest, labelOf, useGuests } from './queries';
 import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
@@ -184,6 +184,22 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
   );
 }
 
+function Stranded({ online }: { online: string[] }) {
+  const { data = [] } = useApi<Guest[]>('/cluster/guests/stranded');
+  const obstacle = useObstacle()({ privilege: 'Sys.Modify' });
+  return (
+    <Issues
+      issues={data.map((guest) => ({
+        key: `${guest.node} ${guest.id}`,
+        state: 'failed',
+        title: labelOf(guest),
+        detail: word('nodeIsOffline', { node: guest.node }),
+        button: <ActionButtons of={[formAction(obstacle, recoverForm(guest, online))]} isMinor />,
+      }))}
+    />
+  );
+}
+
 export function GuestsPage() {
   const { guests, missing } = useGuests();
   const online = useCluster()
@@ -213,6 +229,7 @@ export function GuestsPage() {
             action: { label: node, to: path`/nodes/${node}` },
           }))}
         />
+        {missing.length > 0 && <Stranded key={online.join()} online={online} />}
         {(guests?.length !== 0 || missing.length === 0) && <GuestTable guests={guests} />}
       </PageSection>
     </>
