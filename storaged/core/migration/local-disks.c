@@ -8,7 +8,6 @@
 #include "core/config/config.h"
 #include "core/migration/parts.h"
 #include "core/storage/storage.h"
-#include "wire/domain-paths.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -40,13 +39,12 @@ static int add_disk(Job *j, const Need *n, Migration *m, struct storaged_error *
         if (!str_eq(n->format, json_get_string(stat, "format")))
                 return error_set(err, -EXDEV, "disk %s: %s", n->slot,
                                  "its definition names another format than its storage");
-        if (VEC_PUSH(&m->disks, (LocalDisk) { 0 }) < 0)
+        if (VEC_PUSH(&m->disks, (LocalDisk){ 0 }) < 0)
                 return error_oom(err);
         d = &m->disks.items[m->disks.n - 1];
         d->vmid = json_get_uint(stat, "vmid", 0);
         d->size = json_get_uint(stat, "size", 0);
-        /* The mirror writes the zeroes of a raw volume, and of preallocated clusters. */
-        d->needed = MIN(d->size, json_get_uint(stat, "file-size", d->size));
+        d->needed = MIN(d->size, json_get_uint(stat, "used", 0));
         if (str_set(&d->slot, n->slot) < 0 || str_set(&d->format, n->format) < 0 || str_set(&d->from, n->volid) < 0 ||
             str_set(&d->from_path, n->path) < 0)
                 return error_oom(err);
@@ -126,16 +124,49 @@ json_object *local_disks_describe(const Migration *m)
         AUTO_JSON *rows = json_object_new_array();
 
         VEC_EACH (d, &m->disks)
-                if (json_push(rows, TEXTS("slot", d->slot, "from", d->from_path, "to", d->to_path)) < 0)
+                if (json_push(rows, TEXTS("slot", d->slot, "to", d->to_path)) < 0)
                         return NULL;
         return TAKE(rows);
 }
 
+static const LocalDisk *find_disk(const Migration *m, const char *text)
+{
+        VEC_EACH (d, &m->disks) {
+                const char *end = str_skip(text, d->from_path);
+
+                if (end && *end == '\'' && d->to_path && !strpbrk(d->to_path, "<&'"))
+                        return d;
+        }
+        return NULL;
+}
+
+/* In one pass, because one disk's new path may be another's old one. */
 int local_disks_rewrite(Migration *m, struct storaged_error *err)
 {
-        AUTO_JSON *disks = local_disks_describe(m);
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        size_t n = 0;
 
-        return disks ? domain_xml_replace_paths(&m->xml, disks, err) : error_oom(err);
+        if (m->disks.n == 0)
+                return 0;
+        for (const char *p = m->xml ?: ""; *p;) {
+                const char *path = str_skip(p, "<source file='") ?: str_skip(p, "<source dev='");
+                const LocalDisk *d = path ? find_disk(m, path) : NULL;
+
+                if (!d) {
+                        strbuf_addc(&b, *p++);
+                        continue;
+                }
+                strbuf_addf(&b, "%.*s%s", (int) (path - p), p, d->to_path);
+                p = path + strlen(d->from_path);
+                n++;
+        }
+        if (strbuf_error(&b) < 0)
+                return error_oom(err);
+        free(m->xml);
+        m->xml = strbuf_take(&b);
+        return n == m->disks.n
+                       ? 0
+                       : error_set(err, -EXDEV, "its definition must name each local disk once, by a plain path");
 }
 
 void job_local_disks_free(Job *j, const Migration *m)

@@ -12,9 +12,9 @@ int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots
 /* On the target. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
-/* Turns the source's definition into the target's. */
+/* Turns the source's definition into the target's. -EXDEV: it lacks a disk; the others are changed all the same. */
 int local_disks_rewrite(Migration *m, struct storaged_error *err);
-/* For storaged-libvirt: [{"slot", "from", "to"}]. NULL: out of memory. */
+/* For storaged-libvirt: [{"slot", "to"}]. NULL: out of memory. */
 json_object *local_disks_describe(const Migration *m);
 /* Only once the journal is gone: a second attempt might find another volume under that name. */
 void job_local_disks_free(Job *j, const Migration *m);

@@ -55,6 +55,7 @@ class LocalDisks(Migrating):
         self.assertEqual(self.migrate("n2", "--with-local-disks"), "")
         self.assert_runs_on(n2)
         self.assertEqual((self.volumes(n1), len(self.volumes(n2))), ([], 3))
+        self.assertLess(sum(os.stat(n2.d.path(v)).st_blocks * 512 for v in self.volumes(n2)), 6 << 20)
         self.write(n2, 5)
         self.assertEqual(self.migrate("n1", "--with-local-disks", "--migration_type", "insecure"), "")
         self.assertEqual((self.volumes(n2), self.boots()), ([namesake], 2))

@@ -10,9 +10,9 @@
 
 #include "base/fault.h"
 #include "base/macro.h"
+#include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
-#include "wire/domain-paths.h"
 #include "wire/json-rows.h"
 
 #define NEWS_NS 300000000L
@@ -59,15 +59,32 @@ static int add_param(const char *name, const char *value)
         return value ? virTypedParamsAddString(&call.params, &call.n_params, &call.max_params, name, value) : 0;
 }
 
-/* With synchronous writes the mirror keeps up with any guest. */
+/* The mirror sends preallocated clusters as data, which would fill a sparse file. */
+static int describe_for_target(virDomain *domain, json_object *disks, char **ret, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, &doc, err);
+
+        DISK_EACH (disk, doc) {
+                json_object *row = json_find_row(disks, "slot", xml_get(xml_child(disk, "target"), "dev") ?: "");
+                xmlNode *driver = xml_child(disk, "driver"), *source = xml_child(disk, "source");
+
+                if (row &&
+                    (!xml_set(source, xml_get(source, "dev") ? "dev" : "file", json_get_string(row, "to") ?: "") ||
+                     (!xml_get(driver, "detect_zeroes") && !xml_set(driver, "detect_zeroes", "on"))))
+                        return error_oom(err);
+        }
+        return r < 0 || (*ret = xml_to_text(doc)) ? r : error_oom(err);
+}
+
 static int add_disks(virDomain *domain, json_object *args, struct storaged_error *err)
 {
-        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE);
-        int r = xml ? domain_xml_replace_paths(&xml, json_get(args, "disks"), err) : domain_fail("migrate it", err);
+        AUTO(freep) char *xml = NULL;
+        int r = describe_for_target(domain, json_get(args, "disks"), &xml, err);
 
         if (r < 0)
                 return r;
-        call.more_flags = VIR_MIGRATE_NON_SHARED_DISK | VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES;
+        call.more_flags = VIR_MIGRATE_NON_SHARED_DISK;
         r = add_param(VIR_MIGRATE_PARAM_DEST_XML, xml)
                     ?: add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri"));
         JSON_EACH (disk, json_get(args, "disks"))
