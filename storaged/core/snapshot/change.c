@@ -63,11 +63,11 @@ int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, str
         if (!c)
                 return error_oom(err);
         bare.needs.n = 0;
-        *c = (Change) { .action = request->action, .bwlimit = request->bwlimit, .process = guest_to_json(&bare) };
+        *c = (Change){ .action = request->action, .bwlimit = request->bwlimit, .process = guest_to_json(&bare) };
         if (!c->process || guest_from_json(c->process, &c->guest) < 0 || str_set(&c->id, g->id) < 0 ||
             str_set(&c->name, request->name) < 0 || str_set(&c->user, request->user) < 0)
                 return error_oom(err);
-        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
+        c->control = (GuestControl){ &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -83,7 +83,7 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
                 return error_set(err, -EBADMSG, "it has no disks");
         if (guest_from_json(c->process, &c->guest) < 0)
                 return error_oom(err);
-        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
+        c->control = (GuestControl){ &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -194,7 +194,7 @@ int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key,
         const StorageConfig *s = core_find_usable(job_get_core(j), d->storage, err);
         const struct storaged_pair args[] = { { "volume", d->volname }, { key, value } };
 
-        return s ? job_act_here(j, &(ActionCall) { s->type_name, action, d->storage, args, value ? 2 : 1 }, ret, err)
+        return s ? job_act_here(j, &(ActionCall){ s->type_name, action, d->storage, args, value ? 2 : 1 }, ret, err)
                  : err->code;
 }
 
@@ -304,7 +304,7 @@ int change_freeze(Job *j, Change *c, struct storaged_error *err)
         return r;
 }
 
-/* A guest that has rebooted may have no agent any more, so only the first failure counts. */
+/* A guest that has rebooted may have no agent any more, so it is frozen for certain only the first time. */
 int change_thaw(Job *j, Change *c, struct storaged_error *err)
 {
         int r = c->may_be_frozen ? change_ask(j, c, c->disks.items, "thaw", TEXTS("frozen", c->is_frozen ? "1" : NULL),

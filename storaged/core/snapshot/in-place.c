@@ -9,6 +9,8 @@
 #include "core/guest/volumes.h"
 #include "wire/volname.h"
 
+#define FILES_BYTES_MAX (UINT64_C(128) << 30)
+
 static const StorageConfig *find_storage(const Core *core, const char *volid)
 {
         char id[STORAGE_ID_MAX];
@@ -52,6 +54,25 @@ int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err)
         return r;
 }
 
+/* QEMU counts a reference to each cluster, also to a preallocated one, and serves no request meanwhile. */
+static int check_pause(Job *j, Change *c, struct storaged_error *err)
+{
+        uint64_t bytes = 0;
+
+        CHANGE_EACH_DISK (d, c) {
+                AUTO_JSON *stat = NULL;
+
+                if (in_place_is_file(job_get_core(j), d) && str_ends_with(d->volname, ".qcow2") &&
+                    change_call(j, c, d, VOLUME_STAT, json_object_new_object(), &stat, err) < 0)
+                        return err->code;
+                bytes += json_get_uint(stat, "file-size", 0);
+        }
+        return bytes <= FILES_BYTES_MAX ? 0
+                                        : error_set(err, -EBUSY,
+                                                    "its qcow2 files are too large for a short pause: stop the guest, "
+                                                    "or move it to LVM or RBD");
+}
+
 static int change_disk(Job *j, Change *c, const ChangeDisk *d, bool is_new, struct storaged_error *err)
 {
         if (in_place_is_file(job_get_core(j), d))
@@ -62,14 +83,14 @@ static int change_disk(Job *j, Change *c, const ChangeDisk *d, bool is_new, stru
 
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err)
 {
-        return in_place_check(j, d, err) ?: change_disk(j, c, d, false, err);
+        return in_place_check(j, d, err) ?: check_pause(j, c, err) ?: change_disk(j, c, d, false, err);
 }
 
 int in_place_add(Job *j, Change *change, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(change_freep) Change *c = change;
-        int settled, r = change_check_first(j, c, err) ?: change_hold(job_get_core(j), c, err);
+        int settled, r = change_check_first(j, c, err) ?: change_hold(job_get_core(j), c, err) ?: check_pause(j, c, err);
         size_t n = 0;
 
         CHANGE_EACH_DISK (d, c)

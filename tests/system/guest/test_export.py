@@ -71,6 +71,11 @@ class InPlace(WithLibvirt, DaemonTest):
     def snapshot(self, verb, *name, check=True):
         return self.d.pvesm("guest", "snapshot", verb, "web", *name, check=check)
 
+    def test_a_long_pause_is_refused(self):
+        self.virsh("destroy", "web")
+        self.boot(self.volid, self.d.alloc("two", 100, format="qcow2", size="130G"))
+        self.assertIn("too large for a short pause", self.snapshot("add", "new", check=False).err)
+
     def test_a_chain_gets_no_inner_snapshot(self):
         self.virsh("destroy", "web")
         path = self.d.get("/storage/two")["path"]

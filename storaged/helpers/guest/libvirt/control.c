@@ -35,7 +35,21 @@ bool control_freeze(virDomain *domain)
         return false;
 }
 
+static bool may_have_agent(virDomain *domain)
+{
+        AUTO(freep) char *xml = virDomainGetXMLDesc(domain, 0);
+
+        return !xml || strstr(xml, "name='org.qemu.guest_agent.0' state='connected'");
+}
+
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
 {
-        return virDomainFSThaw(domain, NULL, 0, 0) < 0 && is_frozen ? domain_fail("thaw it", err) : 0;
+        bool has_refused;
+        int r;
+
+        if (virDomainFSThaw(domain, NULL, 0, 0) >= 0)
+                return 0;
+        has_refused = virGetLastErrorCode() == VIR_ERR_INTERNAL_ERROR; /* the agent's own answer */
+        r = domain_fail("thaw it", err);
+        return is_frozen || (!has_refused && may_have_agent(domain)) ? r : 0;
 }

@@ -8,5 +8,5 @@ int control_run_in_domain(virDomain *domain, const char *op, json_object *args, 
                           struct storaged_error *err);
 /* Whether the guest's agent has frozen its file systems for us. */
 bool control_freeze(virDomain *domain);
-/* A failure counts only if it `is_frozen` for certain. */
+/* A failure counts if it `is_frozen` for certain, or its agent may still be busy with the freeze. */
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err);

@@ -144,7 +144,12 @@ export const t = catalogue({
     '其本地磁盘也会被复制，随后从此节点删除。',
     'Її локальні диски теж буде скопійовано, а потім вилучено з цього вузла.',
   ],
-  startOn: ['Start on another node', 'Auf anderem Knoten starten', '在其他节点启动', 'Запустити на іншому вузлі'],
+  startOn: [
+    'Start on another node',
+    'Auf anderem Knoten starten',
+    '在其他节点启动',
+    'Запустити на іншому вузлі',
+  ],
   startOnHelp: [
     'If {name} was running, fence {node} or take its volumes over first.',
     'Falls {name} lief, fencen Sie zuerst {node}, oder übernehmen Sie dessen Volumes.',
