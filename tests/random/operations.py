@@ -208,6 +208,19 @@ def drain(w, step, hold):
         w.postponed.append((use_again,))
 
 
+@verb(has_disk, words="disk to", owners=LIBVIRT, hold=ByLimit, points=("move.",), is_atomic=True, routes=("POST /{node}/move",))
+def guest_move(w, step, hold):
+    w.sh(w.guest.home, f"pvesm guest move {w.guest.name} {w.id_of(target_of(w, step))} --delete 1{hold.options}")
+
+
+@verb(has_disk, running, lambda w, step: not w.site.is_lab, words="disk", owners=LIBVIRT, points=("export.guest.",), is_atomic=True,
+      routes=("POST /{guest}/export",))
+def guest_export(w, step, hold):
+    name, check = f"export{next(w.numbers)}", checks.watch_source(w, step)
+    w.sh(w.guest.home, f"pvesm guest export {w.guest.name} {w.site.scratch}/{name}")
+    check(f"{w.site.host_scratch}/{name}/vd{step.disk}.qcow2")
+
+
 @verb(has_disk, no_overlay, words=VOLUME + " to", hold=ByLimit, points=("import.",), is_atomic=True, routes=("POST /content/{volume}",))
 def copy(w, step, hold):
     n, volume, check = w.node_of(step), w.volume_of(step), checks.watch_source(w, step)
