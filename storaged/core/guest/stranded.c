@@ -120,8 +120,9 @@ static int take_disks(Job *j, const Guest *g, struct storaged_error *err)
         if (r >= 0 && !has_lease)
                 r = node_check_gone(job_get_core(j), g->node, err);
         if (r >= 0)
-                r = job_find_newer_overlays(j, &p.guest, o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT,
-                                            tops, err);
+                r = job_find_newer_overlays(
+                        j, &p.guest, &(KnownLayers) { o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT }, tops,
+                        err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
         return error_set(err, -ESTALE, "it has overlays that its published definition lacks: define it by hand, on %s",

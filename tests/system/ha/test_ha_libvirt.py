@@ -631,7 +631,8 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: self.record("web").get("state") == "fence", "the failover has begun")
         self.write_ha("resources.cfg", "mv: web\n")
-        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)), "all have read the mistake")
+        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)),
+                  "all have read the mistake")
         self.write_ha("resources.cfg", "vm: wbe\n")
         self.wait(lambda: all("vm:wbe" in str(self.stored(f"reports/{n}")) for n in ("n2", "n3")), "all have read the wrong name")
         self.write_ha("resources.cfg", "vm: web\n")
@@ -739,7 +740,8 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: self.record("web").get("state") == "fence", "the failover has begun")
         self.write_ha("resources.cfg", "")
-        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)), "HA is no longer used")
+        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)),
+                  "HA is no longer used")
         self.assertTrue(self.record("web").get("guarded"))
         self.define(self.n3, "web", self.n3.d.path(self.n3.d.alloc("shared", 200, size="1M")))
         self.wait(lambda: self.record("web").get("released"), "web is left alone")
