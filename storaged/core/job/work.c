@@ -165,6 +165,17 @@ int work_of_migration(json_object *record, Work w, WorkList *list)
         return str_eq(w.step, "taken") ? 0 : work_list_add(list, &w);
 }
 
+int work_of_removal(json_object *record, Work w, WorkList *list)
+{
+        AUTO(freep) char *resume = NULL;
+
+        if (str_printf(&resume, "pvesm snapshot remove {name} %s", TEXT(record, "snapshot")) < 0)
+                return -ENOMEM;
+        w.object = TEXT(record, "volume");
+        w.resume = resume;
+        return work_list_add(list, &w);
+}
+
 int work_of_move(json_object *record, Work w, WorkList *list)
 {
         w.step = TEXT(record, "state");

@@ -46,4 +46,4 @@ int work_list_load(WorkList *list, const Paths *p, enum record_place place, cons
 /* --- `describe` of the kinds. `work` has defaults: the kind, the record's name, and the time of its file. Pure. */
 record_describe_fn work_of_ticket, work_of_migration, work_of_move, work_of_mark, work_of_drain, work_of_setup,
         work_of_lun_removal, work_of_new_pool, work_of_separation, work_of_fences, work_of_join, work_of_leaving,
-        work_of_renewal;
+        work_of_renewal, work_of_removal;

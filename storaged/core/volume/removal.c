@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An interrupted removal leaves the disk intact, and is simply repeated. That of a stopped guest is repeated at once,
- * and the guest's start waits for it. A guest that was running must be back soon, so its start waits only for a small
- * merge. A larger one continues under the guest, on whichever node that runs.
+ * An interrupted removal leaves the disk intact, and is simply repeated: for a stopped guest at once, as a task. A
+ * start finishes a small merge first. It does not wait for a large one, which continues under the guest, on whichever
+ * node.
  */
 #include "core/volume/removal.h"
 
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "core/config/traits.h"
+#include "core/job/task-record.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -18,6 +20,7 @@
 
 #define SMALL_BYTES (UINT64_C(2) << 30)
 #define START_WAIT_USEC (90 * USEC_PER_SEC) /* libvirt's hook waits a little longer */
+#define TASK_WAIT_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (200 * USEC_PER_MSEC)
 
 static const JsonField fields[] = {
@@ -28,6 +31,7 @@ static const JsonField fields[] = {
         JSON_UINT(Removal, since, "since"),
         JSON_BOOL(Removal, is_live, "live"),
         JSON_BOOL(Removal, is_borrowed, "borrowed"),
+        JSON_STRING(Removal, upid, "upid"),
         { 0 },
 };
 
@@ -109,18 +113,6 @@ static int forget(const Attempt *a, const char *volid)
         return job_record_remove(a->job, RECORD_REMOVAL, volid, NULL, a->err);
 }
 
-/* Takes `args`. */
-static int merge_stopped(const Attempt *a, json_object *args)
-{
-        int r = call(a, VOLUME_DELETE_SNAPSHOT,
-                     json_with(args, "snapshot", json_object_new_string(a->removal.snapshot)), NULL);
-
-        if (r >= 0)
-                log_info("finished the interrupted removal of snapshot '%s' of '%s'", a->removal.snapshot,
-                         a->removal.volume);
-        return r;
-}
-
 /* --- before a start */
 
 static bool is_small(const Attempt *a)
@@ -128,25 +120,42 @@ static bool is_small(const Attempt *a)
         json_object *child = json_find_row(a->snapshots, "parent", a->removal.snapshot);
         AUTO_JSON *top = NULL;
 
-        if (child)
+        if (json_get(child, "space"))
                 return json_get_uint(json_get(child, "space"), "allocated", UINT64_MAX) <= SMALL_BYTES;
-        return call(a, VOLUME_STAT, NULL, &top) >= 0 && json_get_uint(top, "used", UINT64_MAX) <= SMALL_BYTES;
+        return call(a, VOLUME_STAT, NULL, &top) >= 0 &&
+               json_get_uint(top, child ? "chain-used" : "used", UINT64_MAX) <= SMALL_BYTES;
+}
+
+static int take_over(Attempt *a, const char *volid)
+{
+        const uint64_t begun = now_usec();
+
+        for (;;) {
+                int r = read_record(a, volid) ?: hold(a, volid);
+
+                if (r != -EBUSY || now_usec() - begun > START_WAIT_USEC)
+                        return r;
+                if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC) /* it may have ended */
+                        (void) job_task_stop(a->job, &(NodeTask) { job_get_core(a->job)->node, a->removal.upid },
+                                             a->err);
+                r = job_sleep(a->job, POLL_USEC, a->err);
+                if (r < 0)
+                        return r;
+        }
 }
 
 void job_removal_finish(Job *j, const char *volid)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(attempt_deinit) Attempt a = { j, .err = &why };
-        uint64_t end = now_usec() + START_WAIT_USEC;
-        int r = read_record(&a, volid) ?: hold(&a, volid);
+        int r = take_over(&a, volid);
 
-        while (r == -EBUSY && now_usec() < end)
-                r = job_sleep(j, POLL_USEC, &why) ?: hold(&a, volid);
         if (r < 0)
                 return;
         r = read_volume(&a);
         if (r >= 0 && a.snapshot)
-                r = !a.removal.is_live || is_small(&a) ? merge_stopped(&a, json_object_new_object()) : -EAGAIN;
+                r = is_small(&a) ? call(&a, VOLUME_DELETE_SNAPSHOT, TEXTS("snapshot", a.removal.snapshot), NULL)
+                                 : -EAGAIN;
         if (r >= 0 && forget(&a, volid) >= 0)
                 return;
         a.removal.is_live = true;
@@ -191,22 +200,51 @@ static int repeat_live(Attempt *a)
 
         if (!a->snapshot)
                 return 0;
-        if (volume_is_free(a->records) || holds_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
+        if (!storage_get_volume_group(config_find(job_get_core(a->job)->config, a->storage)) ||
+            volume_is_free(a->records) || holds_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
             holds.of[HOLD_SNAPSHOTS].node[0])
                 return DUTY_E_AGAIN;
         return merge_under_guest(a, volume_get_holder(a->records));
 }
 
-static int repeat_stopped(const Attempt *a)
+static int start_task(Attempt *a)
 {
-        int r = 0;
+        Removal *m = &a->removal;
+        AUTO_JSON *args = json_with(TEXTS("snapshot", m->snapshot), "bwlimit", json_object_new_int64(m->bwlimit)),
+                  *upid = NULL;
+        JobCall *wait = job_call_new(a->job, a->err, "starting the removal of a snapshot of '%s'", m->volume);
+        int r;
 
-        if (a->snapshot)
-                r = merge_stopped(
-                        a, json_with(json_object_new_object(), "bwlimit", json_object_new_int64(a->removal.bwlimit)));
-        if (r >= 0 && a->removal.is_borrowed)
-                r = call(a, VOLUME_DEACTIVATE, NULL, NULL);
-        return r;
+        if (!wait)
+                return a->err->code;
+        volume_call(job_get_core(a->job),
+                    &(VolumeCall) { VOLUME_DELETE_SNAPSHOT, a->storage, a->volname, args, m->user, .has_hold = true,
+                                    .is_repeated = true },
+                    job_call_on_reply, wait);
+        r = job_call_wait(wait, job_stop_at_end, NULL, &upid, a->err);
+        if (r < 0 || str_set(&m->upid, json_object_get_string(upid)) < 0)
+                return r ?: error_oom(a->err);
+        job_removal_note(a->job, m);
+        return 0;
+}
+
+/* If somebody stops the task, the rest is left to the guest's start. */
+static int repeat_stopped(Attempt *a)
+{
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+        Removal *m = &a->removal;
+        int r = a->snapshot ? start_task(a) : 0;
+
+        if (r >= 0 && a->snapshot)
+                r = job_task_follow(a->job, &(NodeTask) { job_get_core(a->job)->node, m->upid }, &(TaskFollow) { 0 },
+                                    &status, a->err);
+        m->is_live = r == -EIO && str_eq(status.exit_status, TASK_STOPPED);
+        if (m->is_live)
+                job_removal_note(a->job, m);
+        else if (r < 0)
+                return r;
+        r = m->is_borrowed ? call(a, VOLUME_DEACTIVATE, NULL, NULL) : 0;
+        return r < 0 || !m->is_live ? r : DUTY_E_AGAIN;
 }
 
 static int repeat(Job *j, void *volid, struct storaged_error *err)

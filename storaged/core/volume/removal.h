@@ -9,6 +9,7 @@ typedef struct Removal {
         uint64_t since;   /* a snapshot of that name that is younger is another one */
         bool is_live;     /* its guest was running, or has been started since */
         bool is_borrowed; /* the removal has taken the volume's lease for itself */
+        char *upid;       /* of the task that repeats it; or NULL */
 } Removal;
 
 /* Sets `since`, if it is 0. A failure is only logged: a full root disk must not keep anybody from making room. */

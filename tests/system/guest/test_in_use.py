@@ -96,6 +96,19 @@ class Rollback(DaemonTest):
         self.assertEqual(os.listdir(os.path.dirname(self.paths[1])), [os.path.basename(self.paths[1])])
         self.on_both("-r", "-c", "read -P 7 0 64k")
 
+    def test_a_start_stops_the_task_that_repeats_a_merge(self):
+        self.prepare("--snapshot-as-volume-chain", "1")
+        self.crash("delete-snapshot.merged", "snapshot", "remove", self.volids[1], "before")
+        slow = pathlib.Path(self.tmp, "qemu-img")
+        slow.write_text(f'#!/bin/sh\n[ $1 = commit ] && mkdir {self.tmp}/once && exec sleep 600\nexec /usr/bin/qemu-img "$@"\n')
+        slow.chmod(0o755)
+        self.start_daemon(env={"PATH": f"{self.tmp}:{os.environ['PATH']}"})
+        wait_until(lambda: os.path.exists(self.tmp + "/once"), "the merge is repeated")
+        self.assertIn(self.volids[1], self.d.pvesm("work", "list").out)
+        self.d.pvesm("activate", self.volids[1])
+        self.assertEqual(os.listdir(os.path.dirname(self.paths[1])), [os.path.basename(self.paths[1])])
+        self.assertNotIn("can't finish the removal", self.d.log.rpartition("ready on")[2])
+
     def test_an_interrupted_removal_spares_a_newer_snapshot_of_that_name(self):
         self.prepare()
         self.d.stop()
