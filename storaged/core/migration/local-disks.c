@@ -39,7 +39,7 @@ static int add_disk(Job *j, const Need *n, Migration *m, struct storaged_error *
         if (!str_eq(n->format, json_get_string(stat, "format")))
                 return error_set(err, -EXDEV, "disk %s: %s", n->slot,
                                  "its definition names another format than its storage");
-        if (VEC_PUSH(&m->disks, (LocalDisk){ 0 }) < 0)
+        if (VEC_PUSH(&m->disks, (LocalDisk) { 0 }) < 0)
                 return error_oom(err);
         d = &m->disks.items[m->disks.n - 1];
         d->vmid = json_get_uint(stat, "vmid", 0);
@@ -68,6 +68,28 @@ int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots
         return 0;
 }
 
+int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->disks) {
+                char id[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (VEC_PUSH(ret, NULL) < 0)
+                        return error_oom(err);
+                if (volid_split(d->from, id, &volname, err) < 0 ||
+                    volume_hold_snapshots(c, id, volname, &ret->items[ret->n - 1], err) < 0)
+                        return err->code;
+        }
+        return 0;
+}
+
+void local_holds_deinit(LocalHolds *holds)
+{
+        VEC_EACH (hold, holds)
+                *hold = hold_free(*hold);
+        VEC_DEINIT(holds);
+}
+
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err)
 {
         VEC_EACH (d, &m->disks) {
@@ -91,6 +113,19 @@ int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err
         return 0;
 }
 
+/* A guest whose disk was freed still has its name. */
+static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &guests, err);
+
+        INVENTORY_EACH (g, &guests)
+                if (guest_find_need(g, volid))
+                        return error_set(err, -EEXIST, "guest %s still has the missing disk '%s': detach it", g->id,
+                                         volid);
+        return r;
+}
+
 static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *err)
 {
         AUTO(freep) char *storage = strndup(d->from, strcspn(d->from, ":"));
@@ -104,7 +139,7 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
         if (str_set(&d->to, json_object_get_string(volid) ?: "") < 0)
                 return error_oom(err);
         r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err)
-                    ?: job_migration_on_volume(j, d->to, true, err) ?: job_migration_call(j, VOLUME_PATH, d->to, json_object_new_object(), &path, err);
+                    ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_migration_call(j, VOLUME_PATH, d->to, json_object_new_object(), &path, err);
         return r >= 0 && str_set(&d->to_path, json_get_string(path, "path")) < 0 ? error_oom(err) : r;
 }
 
@@ -169,18 +204,29 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
                        : error_set(err, -EXDEV, "its definition must name each local disk once, by a plain path");
 }
 
+/* A restart of storaged ends the hold, so the source may have got a snapshot. */
+static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
+{
+        AUTO_JSON *snapshots = NULL;
+        int r = job_migration_call(j, VOLUME_LIST_SNAPSHOTS, volid, json_object_new_object(), &snapshots, err);
+
+        if (r < 0 && r != -EOPNOTSUPP)
+                return r;
+        if (json_count_rows(snapshots) > 0)
+                return error_set(err, -EBUSY, "its snapshots can't go along: delete them first");
+        (void) job_migration_on_volume(j, volid, false, err);
+        return job_migration_call(j, VOLUME_FREE, volid,
+                                  json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),
+                                  NULL, err);
+}
+
 void job_local_disks_free(Job *j, const Migration *m)
 {
         VEC_EACH (d, &m->disks) {
                 const char *volid = migration_is_outgoing(m) ? d->from : d->to;
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (!volid)
-                        continue;
-                (void) job_migration_on_volume(j, volid, false, &why);
-                if (job_migration_call(j, VOLUME_FREE, volid,
-                                       json_with(json_object_new_object(), "if-unused", json_object_new_boolean(true)),
-                                       NULL, &why) >= 0)
+                if (!volid || free_copy(j, volid, migration_is_outgoing(m), &why) >= 0)
                         continue;
                 job_log(j, "warning: the outdated copy '%s' remains: %s", volid, why.text);
                 log_warning("guest %s: the outdated copy '%s' remains: %s", m->name, volid, why.text);

@@ -5,10 +5,15 @@
  * mirrors it through the relay. The node that does not keep the guest frees its own copies.
  */
 #include "core/migration/journal.h"
+#include "core/volume/hold.h"
 #include "wire/guest.h"
 
 /* On the source: adds the guest's volumes on local storages, and their slots. */
 int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots, struct storaged_error *err);
+typedef VEC(VolumeHold *) LocalHolds;
+/* Keeps snapshots and resizes away from them during the copy. */
+int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err);
+void local_holds_deinit(LocalHolds *holds);
 /* On the target. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);

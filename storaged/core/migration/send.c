@@ -28,6 +28,7 @@ typedef struct Sender {
         Migration *m;
         const MigrationRequest *request; /* NULL after a crash */
         QmpHold hold;                    /* the process that has called libvirt */
+        LocalHolds local_holds;
         Limit *limit;
         uint64_t rate; /* that libvirt has */
         uint64_t logged_usec;
@@ -43,6 +44,7 @@ typedef struct Sender {
 static void sender_deinit(Sender *s)
 {
         qmp_hold_deinit(&s->hold);
+        local_holds_deinit(&s->local_holds);
         free(s->unfinished);
         s->limit = limit_free(s->limit);
 }
@@ -191,7 +193,7 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
                 m->volumes = STRLIST_INIT;
         }
         if (r >= 0)
-                r = check_far(j, s, request, args, err);
+                r = local_disks_hold(c, m, &s->local_holds, err) ?: check_far(j, s, request, args, err);
         if (r >= 0 && m->is_online)
                 r = begin_limit(j, s, request, err);
         if (r >= 0)
@@ -387,6 +389,7 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 return r;
         s->outcome = MIGRATION_MOVED;
         tell_end(j, m);
+        local_holds_deinit(&s->local_holds);
         job_local_disks_free(j, m);
         return 0;
 }
@@ -400,6 +403,7 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
 
         job_undo(j);
         stop_relay(j, s);
+        local_holds_deinit(&s->local_holds);
         if (r < 0 && r != -ESRCH)
                 return r;
         tell_end(j, m); /* first, since its QEMU may have locked the images */

@@ -3,6 +3,7 @@
 """`pvesm guest migrate --with-local-disks` between two real libvirtd."""
 import os
 import sys
+from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, run, wait_until
 from libvirtd import PATIENCE
@@ -61,12 +62,22 @@ class LocalDisks(Migrating):
         self.assertEqual((self.volumes(n2), self.boots()), ([namesake], 2))
         self.assert_has(n1, 1, 5)
 
+    def test_a_copy_does_not_become_the_disk_of_another_guest(self):
+        xml = Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text().replace(">web<", ">old<").replace(self.n1.root, self.n2.root).replace("/pool/", "/gone/"))
+        self.virsh(self.n2, "define", str(xml))
+        self.virsh(self.n1, "start", "web")
+        self.assertIn("guest old still has the missing disk", self.migrate("n2", "--with-local-disks"))
+        self.assert_runs_on(self.n1)
+        self.assertEqual(self.volumes(self.n2), [])
+
     def test_the_target_fails_and_then_the_source(self):
         n1, n2 = self.nodes
         self.virsh(n1, "start", "web")
         self.write(n1, 1)
         self.begin(n1, bwlimit=1024, **{"with-local-disks": 1})
         self.wait_copying(n1)
+        self.assertNotEqual(n1.d.pvesm("activate", self.local[0], check=False).rc, 0)
         self.kill_qemu(n2)
         self.assert_runs_on(n1)
         wait_until(lambda: not self.volumes(n2), "the copies are gone")
