@@ -103,6 +103,7 @@ static void look(World *w, int viewer, Snapshot *s)
         memcpy(s->storages, w->storages, sizeof(s->storages));
         s->cluster = (HaCluster) { .policy = &w->policy,
                                    .mode = w->mode,
+                                   .max_migrations = 2,
                                    .fence_delay_s = w->fence_delay_s,
                                    .quorum = (unsigned) w->n_nodes / 2 + 1,
                                    .nodes = s->nodes,

@@ -10,6 +10,7 @@
 #include "core/guest/definitions.h"
 #include "core/guest/domain.h"
 #include "core/guest/ha-volumes.h"
+#include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -259,7 +260,7 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
         if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
                 note_outdated(j, d.uuid, record);
         /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
-        if (r < 0 || !str_eq(json_get_string(record, "xml"), xml))
+        if (r < 0 || (!str_eq(json_get_string(record, "xml"), xml) && ha_has_older_node(job_get_core(j))))
                 return r;
         r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
         if (r != -EIO)

@@ -310,6 +310,18 @@ class Libvirt(LibvirtCase):
         self.assertTrue(self.n2.runs("web"))
         self.assertEqual(stranded(), [])
 
+    def test_snapshots_survive_a_death_between_the_two_writes_of_a_publication(self):
+        self.use_qcow2()
+        self.n1.virsh("snapshot-create-as", "web", "first")
+        self.add()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        definition = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        definition.write_text(definition.read_text().replace("</uuid>", "</uuid><title>edited</title>"))
+        self.n1.d.kill = lambda: None
+        self.n1.lose_power()
+        self.assertIn("first", self.wait_runs("web", self.n2, self.n3).virsh("snapshot-list", "web").out)
+
     def test_a_disk_that_was_named_by_hand_migrates_and_fails_over(self):
         old = Path(self.disk)
         self.disk, self.volid = str(old.rename(old.parents[2] / "web01.img")), "shared:file/web01.img"
@@ -631,7 +643,7 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: self.record("web").get("state") == "fence", "the failover has begun")
         self.write_ha("resources.cfg", "mv: web\n")
-        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)),
+        self.wait(lambda: not any({"watchdog", "standby"} & set(self.node_record(n)) for n in (self.n2, self.n3)),
                   "all have read the mistake")
         self.write_ha("resources.cfg", "vm: wbe\n")
         self.wait(lambda: all("vm:wbe" in str(self.stored(f"reports/{n}")) for n in ("n2", "n3")), "all have read the wrong name")
@@ -740,7 +752,7 @@ class Libvirt(LibvirtCase):
         self.n1.lose_power()
         self.wait(lambda: self.record("web").get("state") == "fence", "the failover has begun")
         self.write_ha("resources.cfg", "")
-        self.wait(lambda: not any(self.node_record(n).get("watchdog") or self.node_record(n).get("standby") for n in (self.n2, self.n3)),
+        self.wait(lambda: not any({"watchdog", "standby"} & set(self.node_record(n)) for n in (self.n2, self.n3)),
                   "HA is no longer used")
         self.assertTrue(self.record("web").get("guarded"))
         self.define(self.n3, "web", self.n3.d.path(self.n3.d.alloc("shared", 200, size="1M")))

@@ -443,9 +443,24 @@ static void maintenance_waits_for_a_backup_and_can_be_repeated(void **state)
         assert_int_equal(f->d.records[0].failed_moves, 0);
 }
 
+static void migrations_take_turns(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(2, "vm: a\n\nvm: b\n\nvm: c\n", "", "");
+
+        (void) state;
+        f->c.now_usec = f->c.pulse_usec = T0;
+        f->c.max_migrations = 1;
+        f->node_records[0].shutdown = HA_SHUTDOWN_MIGRATE;
+        assert_int_equal(ha_decide(&f->c, &f->d), 0);
+        assert_int_equal(f->d.records[0].state, HA_STATE_MIGRATE);
+        assert_int_equal(f->d.records[2].state, HA_STATE_STARTED);
+        assert_false(f->d.nodes[0].is_evacuated);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(migrations_take_turns),
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),

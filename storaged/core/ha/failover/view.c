@@ -19,6 +19,8 @@
 #include "core/ha/store/identity.h"
 #include "core/volume/held.h"
 
+#define MIGRATIONS_AT_ONCE 4
+
 void ha_view_deinit(HaView *v)
 {
         for (int i = 0; v->reports && i < v->store.policy.n_nodes; i++)
@@ -305,13 +307,13 @@ static HaNodeSet find_idle(Job *j, const HaStore *s)
         return idle;
 }
 
-static bool may_overcommit(Job *j)
+/* NULL gives the defaults, so a failover does not depend on that file. */
+static json_object *read_options(Job *j)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *options = NULL;
+        json_object *options = NULL;
 
-        return job_read_options(j, &options, &ignored) >= 0 &&
-               str_eq(json_get_string(json_get(options, "ha"), "overcommit"), "1");
+        (void) job_read_options(j, &options, &(struct storaged_error) STORAGED_ERROR_INIT);
+        return options;
 }
 
 static uint64_t get_pulse(const Core *c)
@@ -328,7 +330,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
         HaNodeSet idle = r < 0 ? 0 : find_idle(j, &v->store);
-        bool overcommits = r >= 0 && may_overcommit(j);
+        AUTO_JSON *options = r < 0 ? NULL : read_options(j);
         const char *manager;
         uint64_t pulse_usec;
 
@@ -361,22 +363,24 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
                 observe_reach(c, v, i);
         manager = ha_presence_get_manager(c);
         v->manager = manager ? ha_policy_find_node(p, manager) : HA_NONE;
-        v->cluster = (HaCluster) { .policy = p,
-                                   .mode = v->store.mode,
-                                   .may_overcommit = overcommits,
-                                   .fence_delay_s = v->roster.options.delay_s,
-                                   .quorum = votes / 2 + 1,
-                                   .device_votes = membership_get_device_votes(c->members),
-                                   .nodes = v->store.nodes,
-                                   .node_facts = v->node_facts,
-                                   .records = v->store.records,
-                                   .facts = v->facts,
-                                   .storages = v->storages,
-                                   .now_usec = now_usec(),
-                                   .wall_usec = clock_usec(CLOCK_REALTIME),
-                                   .pulse_usec = get_pulse(c) ? pulse_usec : 0,
-                                   .manager_usec = ha_presence_get_manager_usec(c),
-                                   .cold_start_usec = ha_presence_get_cold_start(c) };
+        v->cluster =
+                (HaCluster) { .policy = p,
+                              .mode = v->store.mode,
+                              .may_overcommit = str_eq(json_get_string(json_get(options, "ha"), "overcommit"), "1"),
+                              .max_migrations = (unsigned) json_get_uint(options, "max_workers", MIGRATIONS_AT_ONCE),
+                              .fence_delay_s = v->roster.options.delay_s,
+                              .quorum = votes / 2 + 1,
+                              .device_votes = membership_get_device_votes(c->members),
+                              .nodes = v->store.nodes,
+                              .node_facts = v->node_facts,
+                              .records = v->store.records,
+                              .facts = v->facts,
+                              .storages = v->storages,
+                              .now_usec = now_usec(),
+                              .wall_usec = clock_usec(CLOCK_REALTIME),
+                              .pulse_usec = get_pulse(c) ? pulse_usec : 0,
+                              .manager_usec = ha_presence_get_manager_usec(c),
+                              .cold_start_usec = ha_presence_get_cold_start(c) };
         v->has_quorum = membership_is_majority(c->members);
         return 0;
 }

@@ -64,8 +64,7 @@ static const char *const texts[HA_REASON_MAX] = {
         [HA_REASON_NAMESAKE] = "node '%s' has another guest of the same name",
         [HA_REASON_UNFIT] = "node '%s' can't run it",
         [HA_REASON_CUT_OFF] = "it has lost its disks on node '%s', and restarts elsewhere unless they return",
-        [HA_REASON_NODE_NEEDED] = "its disks are stuck on node '%s', which other guests or the quorum need: repair the "
-                                  "storage, or fence that node",
+        [HA_REASON_NODE_NEEDED] = "its disks are stuck on node '%s', which is still needed: repair or fence it",
         [HA_REASON_MAY_RUN] = "it may still run on node '%s'",
         [HA_REASON_NO_WATCHDOG] = "it may still run on node '%s', which has no armed watchdog",
         [HA_REASON_UNGUARDED] = "it may run on node '%s', which was lost before it could guard it",

@@ -185,7 +185,8 @@ typedef struct HaFacts {
 typedef struct HaCluster {
         const HaPolicy *policy;
         enum ha_mode mode;
-        bool may_overcommit; /* memory */
+        bool may_overcommit;     /* memory */
+        unsigned max_migrations; /* from one node, unless a command asks for more; 0: no limit */
         unsigned fence_delay_s;
         unsigned quorum;       /* the votes that it takes */
         unsigned device_votes; /* of a quorum device */

@@ -57,6 +57,20 @@ static void grant_wish(HaRound *round, int i)
         r->is_commanded = true;
 }
 
+static bool awaits_turn(const HaRound *round, int i)
+{
+        const HaRecord *records = round->d->records;
+        const HaCluster *c = round->c;
+        unsigned n = 0;
+
+        if (c->max_migrations == 0 || !c->facts[i].can_migrate ||
+            ha_get_outcome(&records[i], &c->facts[i]) != HA_OUTCOME_RUNNING)
+                return false;
+        for (int k = 0; k < c->policy->n_resources; k++)
+                n += records[k].state == HA_STATE_MIGRATE && records[k].owner == records[i].owner;
+        return n >= c->max_migrations;
+}
+
 /* A move that no command has asked for. False: it has failed too often. */
 static bool try_move(HaRound *round, int i, int node)
 {
@@ -72,6 +86,10 @@ static bool try_move(HaRound *round, int i, int node)
         }
         if (r->failed_moves > 0 && !has_paused(round, i, MOVE_PAUSE_USEC, r->failed_moves - 1, HA_REASON_RETRY))
                 return true;
+        if (awaits_turn(round, i)) {
+                set_reason(round, i, HA_REASON_IN_PROGRESS);
+                return true;
+        }
         if (is_evacuating && r->home == HA_NONE)
                 r->home = r->owner;
         begin_move(round, i, node, true);
