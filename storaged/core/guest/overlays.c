@@ -132,7 +132,8 @@ static int find_newer(Job *j, const char *path, const KnownLayers *known, json_o
 {
         AUTO_JSON *args = json_with(TEXTS("path", path), "after", json_object_new_uint64(known->time_s));
         Core *c = job_get_core(j);
-        int r = json_add_bool01(args, "idle-base", known->are_bases_idle);
+        int r = json_add_bool01(args, "idle-base", known->are_bases_idle)
+                        ?: json_add_uint(args, "born-after", known->alive_s);
 
         for (size_t i = 0; r >= 0 && i < known->scratch->n; i++)
                 r = json_add_bool01(json_ensure(args, "except", json_object_new_object),

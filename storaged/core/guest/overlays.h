@@ -13,6 +13,7 @@ typedef struct KnownLayers {
         uint64_t time_s;        /* when the definition was last current */
         const StrList *scratch; /* of a backup */
         bool are_bases_idle;    /* no block job was writing to them */
+        uint64_t alive_s;       /* its node would have published an overlay that was made before this */
 } KnownLayers;
 
 /*

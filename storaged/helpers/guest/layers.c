@@ -317,6 +317,7 @@ typedef struct Search {
         uint64_t since_ns, deadline_usec;
         json_object *except;
         StrList *found;
+        uint64_t born_s; /* an older file is somebody else's */
 } Search;
 
 /* The folders of other guests, backups and templates may be many, and a container's is its own. */
@@ -325,6 +326,16 @@ static bool may_hold_overlays(const Search *s, const char *dir, const char *name
         if (str_ends_with(dir, "/images") && !name[strspn(name, "0123456789")])
                 return strstr(s->image, name) != NULL;
         return !str_eq(name, "dump") && !str_eq(name, "template") && !str_eq(name, "private");
+}
+
+/* Not every file system keeps the time of birth, which is no later than the last write. */
+static bool was_born_before(const char *path, uint64_t time_s)
+{
+        struct statx st;
+
+        return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_MTIME | STATX_BTIME, &st) == 0 &&
+               (uint64_t) (st.stx_mask & STATX_BTIME && st.stx_btime.tv_sec > 0 ? st.stx_btime : st.stx_mtime).tv_sec <
+                       time_s;
 }
 
 static int search_directory(const Search *s, const char *dir, unsigned levels)
@@ -345,7 +356,8 @@ static int search_directory(const Search *s, const char *dir, unsigned levels)
                 written_ns = get_mtime_ns(path);
                 if (written_ns == 0 && levels > 0 && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
                         (void) search_directory(s, path, levels - 1);
-                if (written_ns > 0 && written_ns >= s->since_ns && !strlist_has(s->found, path))
+                if (written_ns > 0 && written_ns >= s->since_ns && !strlist_has(s->found, path) &&
+                    (file_has_same_stem(path, s->image) || !was_born_before(path, s->born_s)))
                         r = is_overlay_of(path, s->image);
                 if (r > 0)
                         r = strlist_adds(s->found, path);
@@ -360,7 +372,8 @@ static int list_newer(const char *image, json_object *args, StrList *ret)
         /* The cluster file system keeps whole seconds, so within that second only the image's own time tells the order.
          */
         const uint64_t after_ns = (json_get_uint(args, "after", 0) + is_device) * 1000000000;
-        Search s = { image, MAX(after_ns, get_mtime_ns(image)), UINT64_MAX, json_get(args, "except"), ret };
+        Search s = { image, MAX(after_ns, get_mtime_ns(image)),  UINT64_MAX, json_get(args, "except"),
+                     ret,   json_get_uint(args, "born-after", 0) };
         int r = !dir ? -ENOMEM : is_device ? 0 : search_directory(&s, dir, 0);
 
         JSON_EACH (tree, json_get(args, "trees")) {

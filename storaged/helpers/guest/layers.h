@@ -19,6 +19,7 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
  * {"overlay"?}: an image that is built on args["path"], and was written after it, in the second args["after"] or later.
  * It lies beside it or in one of args["trees"], and its name is no key of args["except"]. With "certain", it is the top
  * of the only such chain, and libvirt has made all its layers.
+ * Unless it is named after the image, it was also made after args["born-after"].
  * With args["idle-base"], the answer is {"newer-base"} if a layer below the image was written that late.
  */
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);

@@ -366,6 +366,10 @@ class Libvirt(LibvirtCase):
                        f"<disk name='vda' type='file'><scratch file='{scratch}'/></disk></disks></domainbackup>")
         self.n1.virsh("backup-begin", "web", job)
         self.wait(lambda: self.stored("profiles/vm%3Aweb").get("scratch"), "the backup is published")
+        view = self.images / "somebodys-view.qcow2"
+        run("qemu-img", "create", "-u", "-f", "qcow2", "-F", "raw", "-b", self.disk, str(view), "1M")
+        self.wait(lambda: all(row["timestamp"] > view.stat().st_mtime + 12 for n in self.nodes
+                              for row in n.d.get("/cluster/ha/status/current") if row["id"] == "lrm:n1"), "n1 has outlived a foreign overlay")
         self.n1.wait_unlocked()
         self.n1.lose_power()
         heir = self.wait_runs("web", self.n2, self.n3)
