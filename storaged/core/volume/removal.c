@@ -115,11 +115,17 @@ static int forget(const Attempt *a, const char *volid)
 
 /* --- before a start */
 
+/* With several branches, the snapshot's own data is copied into each. */
 static bool is_small(const Attempt *a)
 {
         json_object *child = json_find_row(a->snapshots, "parent", a->removal.snapshot);
         AUTO_JSON *top = NULL;
+        unsigned n_users = json_get(a->snapshot, "current") != NULL;
 
+        JSON_EACH (row, a->snapshots)
+                n_users += str_eq(json_get_string(row, "parent"), a->removal.snapshot);
+        if (n_users > 1)
+                return json_get_uint(json_get(a->snapshot, "space"), "allocated", UINT64_MAX) <= SMALL_BYTES / n_users;
         if (json_get(child, "space"))
                 return json_get_uint(json_get(child, "space"), "allocated", UINT64_MAX) <= SMALL_BYTES;
         return call(a, VOLUME_STAT, NULL, &top) >= 0 &&
