@@ -63,11 +63,11 @@ int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, str
         if (!c)
                 return error_oom(err);
         bare.needs.n = 0;
-        *c = (Change){ .action = request->action, .bwlimit = request->bwlimit, .process = guest_to_json(&bare) };
+        *c = (Change) { .action = request->action, .bwlimit = request->bwlimit, .process = guest_to_json(&bare) };
         if (!c->process || guest_from_json(c->process, &c->guest) < 0 || str_set(&c->id, g->id) < 0 ||
             str_set(&c->name, request->name) < 0 || str_set(&c->user, request->user) < 0)
                 return error_oom(err);
-        c->control = (GuestControl){ &c->guest, PAUSE_SNAPSHOT };
+        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -83,7 +83,7 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
                 return error_set(err, -EBADMSG, "it has no disks");
         if (guest_from_json(c->process, &c->guest) < 0)
                 return error_oom(err);
-        c->control = (GuestControl){ &c->guest, PAUSE_SNAPSHOT };
+        c->control = (GuestControl) { &c->guest, PAUSE_SNAPSHOT };
         *ret = TAKE(c);
         return 0;
 }
@@ -194,7 +194,7 @@ int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key,
         const StorageConfig *s = core_find_usable(job_get_core(j), d->storage, err);
         const struct storaged_pair args[] = { { "volume", d->volname }, { key, value } };
 
-        return s ? job_act_here(j, &(ActionCall){ s->type_name, action, d->storage, args, value ? 2 : 1 }, ret, err)
+        return s ? job_act_here(j, &(ActionCall) { s->type_name, action, d->storage, args, value ? 2 : 1 }, ret, err)
                  : err->code;
 }
 

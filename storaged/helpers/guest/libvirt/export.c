@@ -215,8 +215,8 @@ static int op_begin(const Export *x)
                 return r ?: -ENOMEM;
         is_frozen = control_freeze(x->domain);
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
-        if (is_frozen)
-                r = control_thaw(x->domain, true, x->err) ?: r;
+        if (is_frozen && control_thaw(x->domain, true, x->err) < 0)
+                r = x->err->code;
         *x->ret = TEXTS("socket", socket, "frozen", is_frozen ? "1" : NULL);
         return r;
 }
