@@ -10,6 +10,7 @@
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 static const char *find_obstacle(const Guest *g, const Need *drive)
 {
@@ -36,6 +37,10 @@ static int add_disk(Job *j, const Need *n, Migration *m, struct storaged_error *
         if (json_count_rows(snapshots) > 0)
                 return error_set(err, -EXDEV, "disk %s: %s", n->slot,
                                  "its snapshots can't go along: delete them first");
+        if (path_is_device(n->path ?: "") &&
+            str_eq(n->format, "qcow2")) /* libvirt's mirror can't wait for an extension */
+                return error_set(err, -EXDEV, "disk %s: %s", n->slot,
+                                 "it is qcow2 on LVM: move it to a shared storage");
         if (!str_eq(n->format, json_get_string(stat, "format")))
                 return error_set(err, -EXDEV, "disk %s: %s", n->slot,
                                  "its definition names another format than its storage");

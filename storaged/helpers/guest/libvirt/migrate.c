@@ -71,7 +71,7 @@ static int describe_for_target(virDomain *domain, json_object *disks, char **ret
 
                 if (row &&
                     (!xml_set(source, xml_get(source, "dev") ? "dev" : "file", json_get_string(row, "to") ?: "") ||
-                     (!xml_get(driver, "detect_zeroes") && !xml_set(driver, "detect_zeroes", "on"))))
+                     (!str_eq(xml_get(driver, "detect_zeroes"), "unmap") && !xml_set(driver, "detect_zeroes", "on"))))
                         return error_oom(err);
         }
         return r < 0 || (*ret = xml_to_text(doc)) ? r : error_oom(err);
