@@ -8,9 +8,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
-from labguest import GUEST
 from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
-from labthin import PATIENCE
+from labthin import GUEST, PATIENCE
 
 
 class Sparse(Domain):
