@@ -29,6 +29,13 @@ class Week(Scene, Bmc, LibvirtCase):
     def do_power_off(self, number):
         self.nodes[number - 1].lose_power()
 
+    def do_define_wiki(self):
+        self.floppy = self.d.path(self.d.alloc("shared", 400, size="1440K"))
+        self.define(self.n3, "wiki", self.d.path(self.d.alloc("shared", 400, size="1M")))
+        for kind in "domains", "definitions":
+            folder = Path(self.n1.pve, "priv/storaged", kind)
+            self.wait(lambda folder=folder: any("wiki" in path.read_text() for path in folder.glob("*.json")), "wiki is published")
+
     def do_power_on(self, number):
         self.nodes[number - 1].power_on()
 

@@ -95,6 +95,7 @@ test('Thursday: maintenance', async ({ page }) => {
 test('Friday: a node is lost', async ({ page }) => {
   await page.goto('/ha');
   await see(page, 'Any one node may fail');
+  await control('define_wiki');
   await control('power_off', 3);
   await see(page.getByRole('timer'), /\d+ s left/);
   await see(page, 'A node is lost. Waiting to restart: vm:web');
@@ -105,6 +106,11 @@ test('Friday: a node is lost', async ({ page }) => {
   await act(page, 'n3', 'Confirm that n3 is off', { 'Type n3 to confirm': 'n3' });
   await press(link(page, 'Guests'));
   await see(problems(page), 'The guests of n3 are not in this list');
+  await button(page, 'Start on another node').waitFor();
+  await checkThemes(page, 'stranded');
+  await add(page, 'Start on another node', { 'Target node': 'n1' });
+  await link(rowWith(page, 'wiki'), 'n1').waitFor();
+  await act(page, 'wiki', 'Switch off');
   await press(link(page, /^Storage/));
   await press(button(problems(page), /^Acknowledge/).first());
   await see(problems(page), 'Acknowledged by admin@pve');

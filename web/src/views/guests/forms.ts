@@ -39,7 +39,7 @@ export const recoverForm = (guest: Guest, nodes: string[]): FormSpec => ({
 
 const targetField = (storages: string[]) => ({
   name: 'target-storage',
-  label: m('target'),
+  label: word('storage'),
   options: oneOf(storages),
   isRequired: true,
 });

@@ -10,7 +10,7 @@ import { openDialog } from '../../parts/dialog-host';
 import { Empty } from '../../parts/feedback';
 import { FilterBar, NoMatch } from '../../parts/filter';
 import { Head } from '../../parts/head';
-import { Issues } from '../../parts/issues';
+import { type Issue, Issues } from '../../parts/issues';
 import { ActionButtons, formAction, type FormSpec, m, oneOf } from '../../parts/manage';
 import { sortRows } from '../../parts/order';
 import { useQueryParam } from '../../parts/query';
@@ -22,7 +22,7 @@ import { useAddResource } from '../ha/resource-form';
 import { Disks, disksOf, storageOf } from './disks';
 import { importForm, moveForm, powerForms, recoverForm } from './forms';
 import { Migrate } from './migrate';
-import { aclPathOf, type Guest, labelOf, useGuests } from './queries';
+import { aclPathOf, type Guest, labelOf, POLL_MS, useGuests } from './queries';
 import { snapshotForm, snapshotNeed, Snapshots } from './snapshots';
 import { t } from './texts';
 
@@ -184,20 +184,22 @@ function GuestTable({ guests }: { guests?: Guest[] }) {
   );
 }
 
-function Stranded({ online }: { online: string[] }) {
-  const { data = [] } = useApi<Guest[]>('/cluster/guests/stranded');
-  const obstacle = useObstacle()({ privilege: 'Sys.Modify' });
-  return (
-    <Issues
-      issues={data.map((guest) => ({
-        key: `${guest.node} ${guest.id}`,
-        state: 'failed',
-        title: labelOf(guest),
-        detail: word('nodeIsOffline', { node: guest.node }),
-        button: <ActionButtons of={[formAction(obstacle, recoverForm(guest, online))]} isMinor />,
-      }))}
-    />
+function useStranded(online: string[], enabled: boolean): Issue[] {
+  const { data = [] } = useApi<Guest[]>(
+    '/cluster/guests/stranded',
+    {},
+    { enabled, refetchInterval: POLL_MS },
   );
+  const obstacle = useObstacle()({ privilege: 'Sys.Modify' });
+  return data
+    .filter(({ node }) => !online.includes(node))
+    .map((guest) => ({
+      key: `${guest.node} ${guest.id}`,
+      state: 'failed',
+      title: labelOf(guest),
+      detail: word('nodeIsOffline', { node: guest.node }),
+      button: <ActionButtons of={[formAction(obstacle, recoverForm(guest, online))]} isMinor />,
+    }));
 }
 
 export function GuestsPage() {
@@ -207,6 +209,7 @@ export function GuestsPage() {
     .map(({ name }) => name);
   const obstacle = useObstacle();
   const targets = useTargets();
+  const stranded = useStranded(online, missing.length > 0);
   const actions = [
     ...(targets.length > 0 ? [formAction(obstacle({}), importForm(online, targets))] : []),
     ...(online.length > 1
@@ -221,15 +224,16 @@ export function GuestsPage() {
       </Head>
       <PageSection>
         <Issues
-          issues={missing.map(({ name: node, error }) => ({
-            key: node,
-            state: 'warning',
-            title: t('missing', { node }),
-            detail: error?.message ?? word('nodeIsOffline', { node }),
-            action: { label: node, to: path`/nodes/${node}` },
-          }))}
+          issues={missing
+            .map<Issue>(({ name: node, error }) => ({
+              key: node,
+              state: 'warning',
+              title: t('missing', { node }),
+              detail: error?.message ?? word('nodeIsOffline', { node }),
+              action: { label: node, to: path`/nodes/${node}` },
+            }))
+            .concat(stranded)}
         />
-        {missing.length > 0 && <Stranded key={online.join()} online={online} />}
         {(guests?.length !== 0 || missing.length === 0) && <GuestTable guests={guests} />}
       </PageSection>
     </>

@@ -7,7 +7,7 @@ import { guestLabel } from '../storages/names';
 export type Guest = Schema<'NodeGuest'>;
 
 /** No event tells that a guest was defined, started or stopped. */
-const POLL_MS = 10_000;
+export const POLL_MS = 10_000;
 
 export const labelOf = (guest: Guest) => guestLabel(guest) || guest.id;
 
