@@ -6,6 +6,7 @@
 #include "harness.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
+#include "wire/volname.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -641,6 +642,15 @@ static void quoted(StrBuf *b, const char *s)
         jsonw_string(b, s);
 }
 
+/* An LV or RBD image that was named by hand can have a lease. */
+static bool may_be_loose(const char *call, const char *name)
+{
+        struct storaged_volname parsed;
+
+        return (str_eq(call, "holders") || str_eq(call, "activate_volume")) &&
+               volname_parse_leased(STORAGED_NAMING_RBD, name, &parsed, NULL) == VOLNAME_E_LEASE_ONLY;
+}
+
 static void hostile_volume_names(void **state)
 {
         static const char *const calls[] = {
@@ -693,7 +703,8 @@ static void hostile_volume_names(void **state)
                         if (!harness_has(&h, calls[k]))
                                 continue;
                         quoted(&b, names[i]);
-                        if (harness_call(&h, calls[k], "{\"volume\":%s,\"size\":1048576}", b.data) != -EINVAL)
+                        if (harness_call(&h, calls[k], "{\"volume\":%s,\"size\":1048576}", b.data) != -EINVAL &&
+                            !(h.code == -ENOENT && may_be_loose(calls[k], names[i])))
                                 fail_msg("%s of volume %.80s: code %d", calls[k], names[i], h.code);
                 }
         assert_int_equal(harness_call(&h, "path", "{}"), -EINVAL);
