@@ -165,7 +165,7 @@ static void our_plugins_agree_with_the_table(void **state)
                 known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* of the code: an older plugin must not inherit it */
                 if (strstr(text, "volume-locks"))
                         known.flags |= STORAGED_TRAIT_VOLUME_LOCKS;
-                if (known.flags & STORAGED_TRAIT_CONTENT_DIRS)
+                if ((known.flags & STORAGED_TRAIT_CONTENT_DIRS) || str_eq(types[i], "lvm") || str_eq(types[i], "rbd"))
                         known.flags |= STORAGED_TRAIT_LOOSE_FILES;
                 if (str_eq(types[i], "lvm"))
                         known.flags |= STORAGED_TRAIT_ACTIVATION_LOCKS;
