@@ -97,8 +97,11 @@ class RealAnswers(DaemonTest):
         for (method, path), operation in openapi.routes().items():
             required = {p["name"]: p["in"] for p in operation["parameters"] if p["required"]}
             is_json = operation["responses"]["200"].get("content", {}).get("application/json")
-            needs_more = "/ceph/" in path or path in ("/cluster/config/join", "/nodes/{node}/move")
-            if method == "GET" and is_json and not needs_more and required.keys() <= values.keys():
+            if (method, path) == ("GET", "/nodes/{node}/move"):
+                pathlib.Path(file := self.tmp + "/disk.raw").write_bytes(bytes(1 << 20))
+                self.assertTrue(self.d.get("/nodes/n1/move", file=file))
+                self.assertEqual(admin.request("GET", "/nodes/n1/move", {"file": file}).status, 403)
+            elif method == "GET" and is_json and "/ceph/" not in path and path != "/cluster/config/join" and required.keys() <= values.keys():
                 values["volume"] = "st:import/a.ovf" if path.endswith("/import-metadata") else self.volume
                 with self.subTest(path):
                     client = self.d if "root@pam" in operation["x-permission"] or "nodes of" in operation["x-permission"] else admin
