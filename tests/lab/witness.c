@@ -3,6 +3,7 @@
  * witness NAME DISK ADDRESS PORT: a guest that counts on its disk, and reports to the host ten times a second, also
  * while its disk hangs or fails. A report is "NAME NODE COPY FOUND ACKNOWLEDGED FOREIGN": the number that this copy
  * found when it started, the last one that it has written, and how often it has read another than that one.
+ * Errors of the disk go to stderr.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -23,12 +24,16 @@ static int disk;
 static void *count(void *unused)
 {
         for (unsigned long tried = acknowledged;; (void) usleep(PAUSE_USEC)) {
-                if (pread(disk, block, BLOCK, 0) != BLOCK)
+                if (pread(disk, block, BLOCK, 0) != BLOCK) {
+                        perror("read");
                         continue;
+                }
                 foreign += block[0] != acknowledged && block[0] != tried;
                 block[0] = tried = acknowledged + 1;
                 if (pwrite(disk, block, BLOCK, 0) == BLOCK)
                         acknowledged = tried;
+                else
+                        perror("write");
         }
         return unused;
 }

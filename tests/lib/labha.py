@@ -30,6 +30,7 @@ class Copy:
     first_write: float = 0
     last_write: float = 0
     longest_silence: float = 0
+    longest_stall: float = 0
 
 
 class Witness:
@@ -43,6 +44,7 @@ class Witness:
         found, acknowledged, foreign = map(int, numbers)
         c = self.copies.setdefault(name, {}).setdefault(copy, Copy(node, found, now, now, found))
         if acknowledged > c.acknowledged:
+            c.longest_stall = max(c.longest_stall, now - (c.last_write or now))
             c.acknowledged, c.first_write, c.last_write = acknowledged, c.first_write or now, now
         c.longest_silence = max(c.longest_silence, now - c.last)
         c.last, c.foreign = now, foreign

@@ -20,9 +20,9 @@ def wait_booted(lab, n):
     return node.execute(lab, n, "systemctl is-system-running --wait", timeout=600)[1].decode().strip()
 
 
-def power_off(lab, n):
-    """An orderly shutdown."""
-    node.must(lab, n, "systemd-run --quiet --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff")
+def power_off(lab, n, verb="poweroff"):
+    """An orderly shutdown. The node also stays off after the verb "reboot"."""
+    node.must(lab, n, f"systemd-run --quiet --on-active=1 --timer-property=AccuracySec=1ms systemctl {verb}")
     wait_for(f"shutdown of node {n}", lambda: not node.is_up(lab, n), 600, 0.1)
     lab.kill(node.name(n))
 
