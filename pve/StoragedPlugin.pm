@@ -353,6 +353,68 @@ sub return_room {
     return;
 }
 
+# By function: where it has unpacked the guest's configuration.
+my %RESTORES = (
+    restore_vma_archive            => '/var/tmp',
+    restore_proxmox_backup_archive => '/var/tmp',
+    restore_external_archive       => '/run/qemu-server',
+);
+
+# Empty if there is none.
+sub read_text {
+    my ($path) = @_;
+
+    open(my $file, '<', $path) or return '';
+    local $/ = undef;
+    my $text = <$file>;
+    close $file;
+    return $text // '';
+}
+
+# The drive that a restore is about to allocate, and the guest's configuration. Empty if that is not certain.
+sub restored_drive {
+    my ($function) = grep { arguments_of($_) } sort keys %RESTORES or return;
+    my $drives = (arguments_of('__ANON__') // [])->[1];
+    my %overrides = map { ref eq 'HASH' ? %{ $_->{override_conf} // {} } : () } arguments_of($function)->@*;
+
+    return if ref $drives ne 'HASH' || $overrides{machine} || $overrides{ostype};
+    my ($name) = grep { ref $drives->{$_} eq 'HASH' && !$drives->{$_}{volid} } sort keys %$drives or return;
+    return ($name, read_text(PVE::Storage::Custom::Storaged::Client::root() . "$RESTORES{$function}/vzdumptmp$$/qemu-server.conf"));
+}
+
+# The same for a full clone or a move that was given no format.
+sub copied_drive {
+    my (undef, $source, $target) = @{ arguments_of('clone_disk') // return };
+
+    return if $target->{format} || !$source->{vmid} || $source->{snapname};
+    my ($path) = glob PVE::Storage::Custom::Storaged::Client::root() . "/etc/pve/nodes/*/qemu-server/$source->{vmid}.conf" or return;
+    my $conf = read_text($path);
+
+    return ($source->{drivename}, $conf) if !$source->{running};
+    my $machine = succeeds(sub { PVE::QemuServer::Machine::get_current_qemu_machine($source->{vmid}) }) or return;
+    return ($source->{drivename}, "runningmachine: $machine\n$conf");
+}
+
+# As in wire/config/guestconf.c: Proxmox VE starts no version before 10.0 on a thin disk, and pins Windows to its first.
+sub has_old_machine {
+    my ($section) = @_;
+    my %major     = $section =~ /^(machine|runningmachine):.*?(\d+)\.\d/mg;
+    my ($created) = $section =~ /^meta:.*creation-qemu=(\d+)/m;
+
+    $major{machine} //= $created // 0 if $section =~ /^ostype:\s*w/m;
+    return scalar grep { $_ < 10 } values %major;
+}
+
+# Whether the raw disk that Proxmox VE is choosing a format for can be thin. It would keep it raw, and so at full size.
+sub can_become_thin {
+    my ($name, $conf) = arguments_of('clone_disk') ? copied_drive() : restored_drive();
+
+    return 0 if ($name // '') !~ /\A(?:ide|sata|scsi|virtio)\d+\z/;
+    my ($drive) = $conf =~ /^$name:\s*(\S+)/m or return 0;
+    return 0 if grep { /\A(?:werror=(?:report|ignore)|shared=(?!0)|media=cdrom)/x } split /,/, $drive;
+    return !grep { has_old_machine($_) } split /^\[/m, $conf;
+}
+
 # --- leases
 
 sub is_disk {
@@ -792,6 +854,19 @@ sub parse_volname {
 
     return $class->SUPER::parse_volname($volname) if !$base || PVE::Storage::APIVER() < 12;
     return ('images', $name ? ($name, $vmid, $base, $basevmid, undef) : ($base, $basevmid, undef, undef, 1), 'qcow2');
+}
+
+# Proxmox VE takes the default in place of a format that is not valid.
+sub get_formats {
+    my ($class, $scfg, $storeid) = @_;
+    my $formats = $class->SUPER::get_formats($scfg, $storeid);
+
+    return $formats
+        if !$scfg->{thin}
+        || !PVE::Storage::Custom::Storaged::Managed::arguments_of('resolve_format_hint')
+        || !PVE::Storage::Custom::Storaged::Type::is_managed($storeid)
+        || !PVE::Storage::Custom::Storaged::Managed::can_become_thin();
+    return { %$formats, valid => { $formats->{default} => 1 } };
 }
 
 sub volume_has_feature {

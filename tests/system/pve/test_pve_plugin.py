@@ -339,6 +339,38 @@ class Plugin(DaemonTest):
         self.assertRegex(*displaced["problems"], "'lvm' is served by Other")
         self.assertRegex(*check("delete $PVE::Storage::{vdisk_free}")["problems"], "no function vdisk_free")
 
+    def add_thin(self):
+        self.write_config("lvm: ibm\n\tvgname ibm\n\tthin 1\n\nlvm: thick\n\tvgname thick\n\tsnapshot-as-volume-chain 1\n")
+        pveplugin.manage(self.root + "/etc/pve", "ibm", "thick")
+
+    def test_a_restore_makes_raw_disks_thin_if_their_guest_can_start_on_them(self):
+        def thin(conf, storage="ibm", **options):
+            formats = self.calls(("restore_vma_archive", storage, conf, options))[0].result[0]
+            return sorted(name for name, form in formats.items() if form == "qcow2")
+        self.add_thin()
+        drives = "efidisk0: a:x\nsata0: a:x,werror=report\nscsi0: a:x,size=1G\nscsi1: a:x,shared=1\ntpmstate0: a:x\nvirtio0: a:x,werror=stop\n"
+        for machine in "", "machine: q35\n", "ostype: win11\nmachine: pc-q35-10.0+pve1\n", "ostype: win11\nmeta: creation-qemu=10.1.2,ctime=1\n":
+            self.assertEqual(thin(drives + machine), ["scsi0", "virtio0"], machine)
+        for machine in "machine: pc-i440fx-9.2+pve1\n", "ostype: win10\n", "ostype: win11\nmeta: creation-qemu=9.2.0,ctime=1\n":
+            self.assertEqual(thin(drives + machine), [], machine)
+        self.assertEqual(thin(drives, override_conf={"machine": "pc-q35-9.0"}), [])
+        self.assertEqual(thin(drives, "thick"), [])
+
+    def test_so_does_a_clone_or_move_without_a_format(self):
+        def chosen(machine=None, **target):
+            source = {"vmid": 100, "drivename": "scsi0", "running": machine}
+            return self.calls(("format_of_copy", source, {"storage": "ibm", **target}), PVE_MACHINE=machine or "")[0].result
+        self.add_thin()
+        conf = pathlib.Path(self.root, "etc/pve/nodes/n1/qemu-server/100.conf")
+        self.assertEqual(chosen(), ["raw"])
+        conf.parent.mkdir(parents=True, exist_ok=True)
+        conf.write_text(f"scsi0: {self.disk}\n")
+        self.assertEqual(chosen() + chosen("pc-q35-10.0+pve0"), ["qcow2", "qcow2"])
+        self.assertEqual(chosen(format="raw") + chosen("pc-q35-9.2+pve1"), ["raw", "raw"])
+        conf.write_text(f"scsi0: {self.disk}\n\n[monday]\nrunningmachine: pc-i440fx-8.1+pve0\n")
+        self.assertEqual(chosen(), ["raw"])
+        self.assertEqual(self.must("resolve_format_hint", "ibm", "raw"), "raw")
+
     def test_removing_the_package_warns_of_managed_storages(self):
         def warnings(action):
             return run("sh", REPO + "/debian/storaged-pve.prerm", action, env=dict(os.environ, DPKG_ROOT=self.root)).err

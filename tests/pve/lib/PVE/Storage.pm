@@ -89,6 +89,14 @@ sub volume_has_feature {
     return $class->volume_has_feature($section, $feature, $id, $volname);
 }
 
+sub resolve_format_hint {
+    my ($config, $storeid, $hint) = @_;
+    my ($class,  $id,      $section) = find($config, $storeid);
+    my $formats = $class->get_formats($section, $id);
+
+    return $formats->{valid}{$hint} ? $hint : $formats->{default};
+}
+
 # These stand for qemu-server: a hot plug, a start, a disk move, and the program that fills a new disk.
 sub vmconfig_update_disk {
     my ($config, undef, undef, undef, undef, $drive) = @_;

@@ -63,6 +63,8 @@ sub filesystem_path {
     return "$section->{path}/images/" . ($snapname eq 'current' ? $volname : $volname =~ s{/}{/snap-$snapname-}r);
 }
 
+sub get_formats { return { default => 'qcow2', valid => { raw => 1, qcow2 => 1 } } }
+
 sub status {
     push @calls, 'status';
     return (3, 2, 1, 1);
