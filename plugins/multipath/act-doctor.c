@@ -8,7 +8,7 @@
 #include "multipath/daemon.h"
 #include "multipath/inventory.h"
 
-#define FAILOVER_SECONDS 60 /* what arrays may need to switch controllers */
+#define OUTAGE_SECONDS 90 /* what a switch may need to reboot */
 #define CONFIG_MS 2000
 
 static void row(Act *a, const char *severity, const char *code, const char *object, const char *action,
@@ -92,7 +92,7 @@ static void check_queueing_time(Act *a, json_object *luns)
                 json_object *lun = json_object_array_get_idx(luns, i);
                 long seconds = strtol(act_text(lun, "queueing"), &end, 10) * interval;
 
-                if (strcmp(end, " chk") != 0 || seconds <= 0 || seconds >= FAILOVER_SECONDS)
+                if (strcmp(end, " chk") != 0 || seconds <= 0 || seconds > OUTAGE_SECONDS)
                         continue;
                 (void) snprintf(text, sizeof(text), "if all paths fail for more than %ld s, its guests get I/O errors",
                                 seconds);

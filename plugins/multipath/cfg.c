@@ -16,7 +16,7 @@
 
 #include "common/vpd.h"
 
-#define QUEUE_SECONDS 80  /* how long I/O waits for a path, at least */
+#define QUEUE_SECONDS 120 /* the least that I/O waits: for an outage of 90 s, and for the paths to log in again */
 #define POLLING_SECONDS 5 /* the default, ours and multipathd's */
 
 enum { IN_DEFAULTS = 1, IN_WWID = 2 };
@@ -56,7 +56,7 @@ static const struct {
         const char *key, *value;
 } baseline[] = {
         { "user-friendly-names", "no" }, { "find-multipaths", "strict" }, { "recheck-wwid", "yes" },
-        { "polling-interval", "5" },     { "no-path-retry", "16" },       { "fast-io-fail-tmo", "5" },
+        { "polling-interval", "5" },     { "no-path-retry", "24" },       { "fast-io-fail-tmo", "5" },
         { "dev-loss-tmo", "30" },
 };
 

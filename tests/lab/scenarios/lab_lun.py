@@ -309,7 +309,7 @@ while usable() != 4:
             wait_until(lambda n=n: "ibm-1" in self.must(n, "dmsetup ls"), f"the map's alias on node {n}", 60)
             self.assertIn('alias "ibm-1"', self.must(n, "multipathd show config local"))
             # With the LUN, where the built-in table of arrays can't overrule it.
-            self.assertRegex(self.must(n, "multipathd show config local"), f'wwid "{wwid}"[^}}]*no_path_retry 40')
+            self.assertRegex(self.must(n, "multipathd show config local"), f'wwid "{wwid}"[^}}]*no_path_retry 60')
             # The node's own configuration stays, and where it differs that is said.
             self.assertIn('find_multipaths "no"', self.must(n, "multipathd show config local").replace('"off"', '"no"'))
             self.assertRegex(self.must(n, "pvesm lun multipath"), "differs: .*find_multipaths no, the cluster sets strict")
@@ -360,7 +360,7 @@ while usable() != 4:
                   stdin=b"defaults {\n no_path_retry fail\n}\ndevices {\n device {\n no_path_retry 9\n vendor OTHER\n product .*\n }\n}\n")
         self.assertEqual(warned_at("on")[wwid], "MULTIPATH_QUEUES_FOR_EVER")
         self.must(1, f"pvesm lun allow {wwid}")
-        self.assertEqual(warned_at("40 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
+        self.assertEqual(warned_at("60 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
         self.assertIn("queue_if_no_path", self.must(1, f"dmsetup table {wwid}"))
 
     def test_path_grouping_policy_applies_with_alua_priorities(self):

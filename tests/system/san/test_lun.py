@@ -242,7 +242,7 @@ class Config(DaemonTest):
         wait_until(lambda: self.conf() and "data1" in self.conf(), "the drop-in")
         self.assertRegex(self.conf(), r'find_multipaths "strict"')
         self.assertRegex(self.conf(), r'user_friendly_names "no"')
-        self.assertRegex(self.conf(), r'wwid "3600a"\n +alias "data1"\n +no_path_retry "16"')
+        self.assertRegex(self.conf(), r'wwid "3600a"\n +alias "data1"\n +no_path_retry "24"')
         wait_until(lambda: self.state().get("added") == ["3600a"], "the LUN to be allowed")
         self.d.pvesm("lun", "allow", "3600b")
         wait_until(lambda: "3600b" in self.conf(), "the second LUN")
@@ -291,7 +291,7 @@ class Config(DaemonTest):
         """The built-in table of arrays has `queue` for many and comes before the defaults, so it stands with the LUN."""
         device = "devices {\n device {\n vendor X\n product Y\n no_path_retry 5\n }\n}\n"
         for place, text, retry in (("multipath.conf", "defaults {\n no_path_retry 70\n}\n", "70"), ("multipath.conf", "defaults {\n no_path_retry queue\n}\n", None),
-                                   ("multipath.conf", device, None), ("multipath/conf.d/own.conf", device, None), ("multipath.conf", "", "16"),
+                                   ("multipath.conf", device, None), ("multipath/conf.d/own.conf", device, None), ("multipath.conf", "", "24"),
                                    ("pve/multipath-overrides.conf", device, None)):
             self.write_conf(place, text)
             self.write("multipath.cfg", f"defaults: all\n\nwwid: 3600a\n# {place} {retry}\n")
@@ -301,14 +301,14 @@ class Config(DaemonTest):
             self.write_conf(place, "")
 
     def test_a_default_of_the_node_never_shortens_queueing(self):
-        for node, cluster, retry in (("no_path_retry 0", "", "16"), ("no_path_retry 2", "", "16"), ("polling_interval 3", "", "27"),
-                                     ("", "polling-interval 1", "80"), ("polling_interval 10", "", "16"), ("no_path_retry fail", "no-path-retry 9", "9"),
-                                     ("", "no-path-retry fail", "fail"), ("no_path_retry fail", "", "16")):
+        for node, cluster, retry in (("no_path_retry 0", "", "24"), ("no_path_retry 2", "", "24"), ("polling_interval 3", "", "40"),
+                                     ("", "polling-interval 1", "120"), ("polling_interval 10", "", "24"), ("no_path_retry fail", "no-path-retry 9", "9"),
+                                     ("", "no-path-retry fail", "fail"), ("no_path_retry fail", "", "24")):
             self.write_conf("multipath.conf", f"defaults {{\n {node}\n}}\n")
             self.write("multipath.cfg", f"defaults: all\n\t{cluster}\nwwid: 3600a\n# {node}\n")
             self.assertTrue(self.state()["applied"])
             self.assertRegex(self.conf(), f'wwid "3600a"\n +no_path_retry "{retry}"', (node, cluster))
-        self.assertEqual(self.state()["differences"], ["/etc/multipath.conf sets no_path_retry fail: allowed LUNs get 16 instead"])
+        self.assertEqual(self.state()["differences"], ["/etc/multipath.conf sets no_path_retry fail: allowed LUNs get 24 instead"])
         self.assert_start_replaces(self.conf().replace('"16"', '"fail"'))
 
     def assert_start_replaces(self, old):
