@@ -36,6 +36,7 @@
 #include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
 #include "common-lvm/sanlock.h"
+#include "common-lvm/writer.h"
 
 #define SAID_MAX 512
 #define LINE_CUT_AT 4090
@@ -241,12 +242,14 @@ int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_err
 
 static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt, va_list ap)
 {
+        AUTO(vg_writer_deinit) VgWriter writer = VG_WRITER_INIT;
         AUTO(freep) char *line = NULL;
         int r = make_line(c, fmt, ap, &line), status = 0;
 
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        r = a->report || keeps_metadata(line) ? 0 : lvm_cmd_check_whole(c, action, err);
+        if (!a->report && !keeps_metadata(line))
+                r = lvm_cmd_check_whole(c, action, err) ?: vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
         assert(!current); /* liblvm2cmd runs one command at a time */

@@ -27,7 +27,8 @@ typedef struct LvmCmd {
         VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
-        const char *what; /* borrowed, for error messages: the storage's id, or another description */
+        const char *group; /* borrowed: the name of the group that its commands change; or NULL */
+        const char *what;  /* borrowed, for error messages: the storage's id, or another description */
 } LvmCmd;
 
 void lvm_cmd_deinit(LvmCmd *c);
@@ -36,8 +37,8 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n);
 
 /*
  * Runs one LVM command. Returns 0 or an error with LVM's message. `action`, such as "create volume x", is for that
- * message. -EBUSY (locked by another host, or in use), -ENOENT, -EEXIST, -ENOSPC, -EAGAIN (the VG's locks are not
- * started), -ENODEV (it would change a group that lacks a device), -EIO for all others.
+ * message. -EBUSY (locked or being changed by another host, or in use), -ENOENT, -EEXIST, -ENOSPC, -EAGAIN (the VG's
+ * locks are not started), -ENODEV (it would change a group that lacks a device), -EIO for all others.
  */
 int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));

@@ -44,9 +44,9 @@ static int read_in(const VgPin *p, const char *dir, const char *vg, VgRecord *re
 }
 
 /* `uuid` NULL: of any group with that name. */
-static void read_any(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret)
+static void read_any(const VgPin *p, const char *folder, const char *vg, const char *uuid, VgRecord *ret)
 {
-        AUTO(freep) char *dir = locate(p, VG_RECORDS_LOCAL, "");
+        AUTO(freep) char *dir = locate(p, folder, "");
         struct dirent **names = NULL;
         int n = dir ? scandir(dir, &names, NULL, alphasort) : 0;
 
@@ -66,7 +66,17 @@ static void read_any(const VgPin *p, const char *vg, const char *uuid, VgRecord 
 void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret)
 {
         if (p->host)
-                read_any(p, vg, uuid, ret);
+                read_any(p, VG_RECORDS_LOCAL, vg, uuid, ret);
+}
+
+bool pin_is_shared_without_locks(const VgPin *p, const char *vg)
+{
+        AUTO(vg_record_deinit) VgRecord shared = { 0 };
+
+        if (!p->host || p->storage)
+                return p->host && p->is_shared && !p->record.has_locks;
+        read_any(p, VG_RECORDS_CLUSTER, vg, NULL, &shared);
+        return vg_record_exists(&shared) && !shared.has_locks;
 }
 
 void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret)
@@ -119,7 +129,7 @@ int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
         if (p->host && p->storage)
                 r = read_both(p, vg, &found, &is_saved);
         else if (p->host)
-                read_any(p, vg, NULL, &found);
+                read_any(p, VG_RECORDS_LOCAL, vg, NULL, &found);
         if (r == -ESTALE)
                 return refuse_restored(p, &found, err);
         if (r == -EBADMSG)

@@ -23,5 +23,7 @@ void pin_follow(VgPin *p, VgRecord *now);
 void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret);
 /* The same for a storage that was removed, whatever the group was called then. */
 void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret);
+/* Whether the storage, or without one any storage on a group of that name, is shared and has no lock manager. */
+bool pin_is_shared_without_locks(const VgPin *p, const char *vg);
 /* Writes the record in memory, whatever the files contain. */
 int pin_save(VgPin *p, STORAGED_ERR);

@@ -47,7 +47,7 @@ int lvm_start_common(const struct storaged_host *host, const struct storaged_con
                 return error_set(err, -ENOMEM, "out of memory");
         l->dir = (ImageDir) { host, pool ? "lvmthin" : "lvm", l->storage, l->path };
         l->cmd.what = l->storage;
-        l->cmd.vg = l->vg;
+        l->cmd.vg = l->cmd.group = l->vg;
         l->cmd.pin = (VgPin) { .host = host, .storage = l->storage, .is_shared = l->is_shared };
         return 0;
 }

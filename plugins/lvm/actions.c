@@ -691,7 +691,7 @@ int lvm_act(const struct storaged_host *host, void *self, const char *action, co
                 return r;
         a.vg = arg(&a, "vgname");
         if (a.vg)
-                a.cmd.what = a.vg;
+                a.cmd.what = a.cmd.group = a.vg;
         if (arg(&a, "host-id"))
                 a.cmd.host_id = (unsigned) strtoul(arg(&a, "host-id"), NULL, 10);
         for (size_t i = 0; i < sizeof(runners) / sizeof(runners[0]); i++)

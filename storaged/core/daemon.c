@@ -81,6 +81,7 @@
 #include "core/san/lun-dependents.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
+#include "core/san/vg-writers.h"
 #include "core/separate/separate.h"
 #include "core/pve/host.h"
 #include "core/snapshot/snapshot.h"
@@ -141,6 +142,7 @@ static const Duty *const duties[] = {
         &bootstrap_duty,        /* core/members/bootstrap.c */
         &renewal_duty,          /* core/members/renewal.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
+        &vg_writers_duty,       /* core/san/vg-writers.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
         &ceph_login_duty,       /* core/guest/ceph-login.c */

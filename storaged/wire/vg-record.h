@@ -15,6 +15,9 @@
 #define VG_RECORDS_CLUSTER "/etc/pve/priv/storaged/vgs"
 #define VG_RECORDS_LOCAL "/var/lib/storaged/vgs"
 #define VG_RECORDS_FORMER "/var/lib/storaged/former-vgs" /* by UUID: of storages that were removed */
+/* Each has a file GROUP@NODE for a change of a shared group without a lock manager: its mark, and its flock. */
+#define VG_WRITERS_CLUSTER "/etc/pve/priv/storaged/vg-writers"
+#define VG_WRITERS_LOCAL "/run/storaged/vg-writers"
 #define VG_RECORD_SUFFIX ".json"
 #define VG_RECORD_BYTES_MAX (1u << 20)
 #define VG_RECORD_UUID_SIZE 40

@@ -47,6 +47,8 @@ enum record_kind {
         RECORD_VG,
         RECORD_LOCAL_VG,
         RECORD_FORMER_VG,
+        RECORD_VG_WRITER,
+        RECORD_LOCAL_VG_WRITER,
         RECORD_MULTIPATH_APPLIED,
         RECORD_MULTIPATH_WWIDS,
         RECORD_LVM_DEVICES,

@@ -154,10 +154,6 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);
         if (r < 0)
                 return r;
-        /* The target can't check our lock, and nothing else would protect the group's metadata. */
-        if (!call->has_locks && volume_get_place(v, here) == HELD_LEAVING)
-                return error_set(err, -EBUSY, "volume '%s' is being migrated, and its group has no lock manager",
-                                 volid);
         e->lock = lock;
         e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
         if (volume_get_place(v, here) == HELD_LEAVING)

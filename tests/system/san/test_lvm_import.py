@@ -8,6 +8,7 @@ LVM's own nothing else keeps two nodes from writing the metadata at once.
 As far as a kernel without device-mapper goes; with one lvm-kernel-story.py imports volumes.
 """
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -80,6 +81,23 @@ class LvmImport(unittest.TestCase):
         out = p.communicate(timeout=100)[0]
         self.assertTrue(p.returncode == 0 or "device-mapper" in out, out)
         self.assertFalse(os.path.exists(lock), "it is given back")
+
+    def test_a_change_waits_until_another_node_has_finished_its_own(self):
+        """That node's lock on the storage has expired. A mark that this node has left is removed."""
+        marks = pathlib.Path(self.root, "etc/pve/priv/storaged/vg-writers")
+        self.daemon.stop()
+        marks.mkdir(parents=True, exist_ok=True)
+        for name in "import@other", f"import@{NODE}", "import2@other":
+            (marks / name).touch()
+        self.daemon = Daemon(self.root, env=self.lockd.env)
+        self.addCleanup(self.daemon.close)
+        wait_until(lambda: not (marks / f"import@{NODE}").exists(), "its own mark is removed")
+        self.assertIn("node 'other' has not finished a change", self.daemon.pvesm("repair", "san", check=False).err)
+        self.assertIn("enabled", self.lockd.lvm("vgs", "-o", "vg_autoactivation", "import"))
+        (marks / "import@other").unlink()
+        self.daemon.pvesm("repair", "san")
+        self.assertNotIn("enabled", self.lockd.lvm("vgs", "-o", "vg_autoactivation", "import"))
+        self.assertEqual(os.listdir(marks), ["import2@other"])
 
     def test_doctor_reports_two_storages_on_one_group(self):
         def reported():

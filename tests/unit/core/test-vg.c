@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "core/san/vg-writers.h"
 #include "core/san/vg.h"
 #include "tests/unit/core/two-nodes.h"
 
@@ -97,6 +98,16 @@ static const struct {
                   N2("lock-start host-id=7 vgname=vg1") },
 };
 #define N_WORKS (sizeof(works) / sizeof(works[0]))
+
+static void a_writer_is_gone_only_with_proof(void **state)
+{
+        (void) state;
+        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = false }));
+        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .was_reset = true }));
+        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .is_fenced = true }));
+        assert_true(vg_writer_is_gone(&(WriterFacts) { .was_reset = true }));
+        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_removed = true }));
+}
 
 static void steps_in_order(void **state)
 {
@@ -289,6 +300,7 @@ static void query(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_writer_is_gone_only_with_proof),
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(other_lock_managers, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(leaving_dlm, setup, nodes_teardown),

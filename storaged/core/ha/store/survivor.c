@@ -39,6 +39,19 @@ int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, 
                                node, storage, node, node);
 }
 
+bool ha_has_reset(const Paths *p, const char *node, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList can_fence = STRLIST_INIT;
+        HaNodeRecord n;
+
+        if (ha_store_read_node(p, node, &n, &can_fence, &ignored) < 0 || n.state != HA_NODE_DOWN)
+                return false;
+        if (n.proof == HA_PROOF_WATCHDOG)
+                return !n.is_on_standby && !strlist_has(&can_fence, storage);
+        return n.proof == HA_PROOF_POWER || n.proof == HA_PROOF_CONFIRMED;
+}
+
 typedef struct Question {
         const char *node;
         char storage[STORAGE_ID_MAX];

@@ -9,5 +9,7 @@
  * fenced there instead of resetting itself. Blocks.
  */
 int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
+/* Whether HA has proof that the node is off, or was reset because that storage can't fence it. Blocks. */
+bool ha_has_reset(const Paths *p, const char *node, const char *storage);
 /* Both checks, for the storage of a volume. Returns what node_check_gone() does. */
 int job_check_gone_from(Job *j, const char *node, const char *volid, struct storaged_error *err);

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * LVM reads the metadata, and then writes all of it back. The storage's lock can't keep that apart from another node's
+ * change: it expires while its node is frozen, and it is released when a worker is given up whose write still waits for
+ * a path. So each such command runs under a mark in the cluster directory, which no timer removes.
+ *
+ * A node creates its mark, and goes on only if it then sees no other. The cluster orders all changes of the directory,
+ * so of two nodes at least one sees the other. On the node, a flock() stands for the mark. The kernel holds that until
+ * the process's last write has ended, even if it was killed. core/san/vg-writers.c removes marks that are left over.
+ */
+#include "common-lvm/writer.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <poll.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+
+#define WAIT_USEC (10 * USEC_PER_SEC)
+#define PAUSE_MSEC 50
+
+DEFINE_CLEANUP(DIR *, closedir)
+
+/* Creates two levels only, like pin.c. If that fails, so does the creation of the file. */
+static int make_path(const LvmCmd *c, const char *folder, char **ret)
+{
+        const struct storaged_host *host = c->pin.host;
+        AUTO(freep) char *dir = NULL, *parent = NULL;
+
+        if (str_printf(&dir, "%s%s", host->root, folder) < 0 || !(parent = strdup(dir)))
+                return -ENOMEM;
+        if (access(dir, F_OK) < 0) {
+                (void) mkdir(dirname(parent), 0700);
+                (void) mkdir(dir, 0700);
+        }
+        return str_printf(ret, "%s/%s@%s", dir, c->group, host->node);
+}
+
+/* -EBUSY: `ret_node` has a mark. */
+static int check_alone(const LvmCmd *c, char ret_node[static NAME_MAX + 1])
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(closedirp)
+        DIR *dir = str_printf(&path, "%s" VG_WRITERS_CLUSTER, c->pin.host->root) < 0 ? NULL : opendir(path);
+        const struct dirent *e;
+
+        if (!dir)
+                return -errno;
+        while ((errno = 0, e = readdir(dir))) {
+                const char *node = str_skip(str_skip(e->d_name, c->group) ?: "", "@");
+
+                if (node && !str_eq(node, c->pin.host->node)) {
+                        (void) snprintf(ret_node, NAME_MAX + 1, "%s", node);
+                        return -EBUSY;
+                }
+        }
+        return -errno;
+}
+
+/* A mark that is left over is made anew: only a change proves that this node's view of the directory is current. */
+static int try_mark(const LvmCmd *c, const char *mark, char ret_node[static NAME_MAX + 1])
+{
+        AUTO(closep) int fd = -EBADF;
+        int r = check_alone(c, ret_node);
+
+        (void) unlink(mark);
+        if (r < 0)
+                return r;
+        fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        r = fd < 0 ? -errno : check_alone(c, ret_node);
+        if (r < 0)
+                (void) unlink(mark);
+        return r;
+}
+
+static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1])
+{
+        AUTO(freep) char *local = NULL, *mark = NULL;
+        uint64_t end = now_usec() + WAIT_USEC;
+        int r = make_path(c, VG_WRITERS_LOCAL, &local) ?: make_path(c, VG_WRITERS_CLUSTER, &mark);
+
+        if (r < 0)
+                return r;
+        w->fd = open(local, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (w->fd < 0)
+                return -errno;
+        for (;;) {
+                r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_mark(c, mark, ret_node);
+                if (r == 0)
+                        w->mark = TAKE(mark);
+                /* The directory is read-only for a moment when the members change. */
+                if (r == 0 || now_usec() >= end)
+                        return r;
+                (void) poll(NULL, 0, PAUSE_MSEC + (int) (now_usec() % PAUSE_MSEC)); /* two must not keep in step */
+        }
+}
+
+int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        char node[NAME_MAX + 1] = "", path[PATH_MAX];
+        int r;
+
+        if (!c->group || c->uses_dlm || c->uses_sanlock || !pin_is_shared_without_locks(&c->pin, c->group))
+                return 0;
+        r = take(w, c, node);
+        (void) snprintf(path, sizeof(path), VG_WRITERS_CLUSTER "/%s@%s", c->group, node);
+        if (r == -EBUSY)
+                return error_set(err, r,
+                                 "%s: cannot %s: node '%s' has not finished a change of volume group %s. If that node "
+                                 "is lost, run `pvesm fence %s`; or power it off and remove %s",
+                                 c->what, action, node, c->group, node, path);
+        if (r == -EWOULDBLOCK)
+                return error_set(err, -EBUSY,
+                                 "%s: cannot %s: an earlier change of volume group %s on this node has not ended; "
+                                 "check its LUNs with `pvesm lun list`",
+                                 c->what, action, c->group);
+        /* Callers would take -ENOENT or -EEXIST for an answer about their volume. */
+        return r < 0 ? error_set(err, -EROFS,
+                                 "%s: cannot %s: can't announce the change in /etc/pve: %s; check the quorum", c->what,
+                                 action, strerror(-r))
+                     : 0;
+}
+
+void vg_writer_deinit(VgWriter *w)
+{
+        if (w->mark)
+                (void) unlink(w->mark); /* without quorum, the daemon does it later */
+        free(w->mark);
+        closep(&w->fd);
+        *w = VG_WRITER_INIT;
+}

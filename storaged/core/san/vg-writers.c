@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A mark is left over if its worker was killed, had no quorum at the end, or died with its node. It is named
+ * GROUP@NODE, so removing one never hits another node's.
+ */
+#include "core/san/vg-writers.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/ha/store/survivor.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
+#include "core/pve/claim-parts.h"
+#include "core/pve/host.h"
+
+#define DELAY_USEC (2 * USEC_PER_SEC) /* most marks are gone by then */
+
+typedef struct Writer {
+        const char *name, *node;
+        StrList storages; /* on its group */
+        WriterFacts facts;
+} Writer;
+
+static void writer_deinit(Writer *m)
+{
+        strlist_deinit(&m->storages);
+}
+
+bool vg_writer_is_gone(const WriterFacts *f)
+{
+        return f->is_fenced || (!f->is_online && (f->is_removed || f->was_reset));
+}
+
+static int list_marks(Core *c, void *names, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+}
+
+/* No worker can begin a change while we have the flock. */
+static int remove_own(Core *c, void *name, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = NULL, *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (record_directory(&c->paths, RECORD_LOCAL_VG_WRITER, &dir) < 0 ||
+            record_path(&c->paths, RECORD_LOCAL_VG_WRITER, name, &path) < 0)
+                return error_oom(err);
+        (void) mkdir(dir, 0700); /* if this fails, so does the rest */
+        fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+                return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
+        return record_remove(&c->paths, RECORD_VG_WRITER, name, FENCE_NONE, err);
+}
+
+static int read_proofs(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *fenced = NULL;
+        Writer *m = data;
+        int r = fenced_load(&c->paths, &fenced, err);
+
+        for (size_t i = 0; r >= 0 && i < m->storages.n; i++) {
+                m->facts.is_fenced |= fenced_is_proven(fenced, m->node, m->storages.items[i]);
+                m->facts.was_reset |= ha_has_reset(&c->paths, m->node, m->storages.items[i]);
+        }
+        return r;
+}
+
+static int settle(Job *j, const char *name, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *at = strchr(name, '@');
+        AUTO(writer_deinit) Writer m = { name, at ? at + 1 : "" };
+        const Core *c = job_get_core(j);
+        const Member *member;
+        int r;
+
+        if (str_eq(m.node, c->node))
+                return job_aside(j, remove_own, (void *) name, err);
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const char *vg = storage_get_volume_group(c->config->storages[i]);
+
+                if (vg && str_skip(name, vg) == at && strlist_adds(&m.storages, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        }
+        m.facts.was_reset = pve_is_host(c) && job_claim_judge_ha(j, m.node) == HA_FENCED;
+        r = job_aside(j, read_proofs, &m, err);
+        member = membership_find(c->members, m.node);
+        m.facts.is_online = member && member->is_online;
+        m.facts.is_removed =
+                !member && membership_is_cluster(c->members) && node_check_no_member(c, m.node, &ignored) == 0;
+        if (r < 0 || !vg_writer_is_gone(&m.facts))
+                return r;
+        log_warning("node '%s' can no longer finish its change of a volume group; removing its mark %s", m.node, name);
+        return job_record_remove(j, RECORD_VG_WRITER, name, NULL, err);
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = membership_is_quorate(job_get_core(j)->members) ? job_aside(j, list_marks, &names, err) : 0;
+
+        (void) data;
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = settle(j, names.items[i], err);
+        return r < 0 ? r : names.n > 0 ? DUTY_E_AGAIN : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && storage_get_volume_group(c->config->storages[i]))
+                        duty_want(c, &vg_writers_duty, DELAY_USEC);
+}
+
+const Duty vg_writers_duty = {
+        .name = "vg-writers",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/vg-writers*"),
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = DELAY_USEC,
+        .retry_max_usec = DELAY_USEC,
+        .failure = "can't clean up after a change of a volume group",
+};

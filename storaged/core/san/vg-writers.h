@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Removes the marks of changes to volume groups (plugins/common-lvm/writer.c) whose writers can no longer write. */
+#include "core/job/duty.h"
+
+typedef struct WriterFacts {
+        bool is_online;
+        bool is_fenced;  /* a LUN of the group has proved it */
+        bool is_removed; /* from the cluster */
+        bool was_reset;  /* or is off, as our HA or that of Proxmox VE has shown */
+} WriterFacts;
+
+/* Pure. Of another node; how long it has been away proves nothing. */
+bool vg_writer_is_gone(const WriterFacts *f);
+
+extern const Duty vg_writers_duty;
