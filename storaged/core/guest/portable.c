@@ -18,6 +18,7 @@
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "core/storage/storage.h"
+#include "core/volume/hold.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -296,8 +297,52 @@ static int make_media_optional(Job *j, const char *name, Portable *p, struct sto
                        ?: job_domain_read(j, name, &p->domain, err);
 }
 
-/* With these notes, the next owner can tell the traces of known work from a change that was not published. */
-static int note_work(Job *j, const char *id, const Portable *p, uint64_t read_s, HaProfile *ret,
+typedef struct Published {
+        const char *id;
+        FsSeen seen;
+} Published;
+
+static int look_at_copy(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *path = NULL;
+        Published *p = data;
+        int r = record_name(p->id, &name) ?: record_path(&c->paths, RECORD_HA_DEFINITION, name, &path) ?: fs_look(path, &p->seen);
+
+        return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
+}
+
+int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
+{
+        Published copy = { id };
+        int r = profile->confirmed_s > 0 ? 0 : job_aside(j, look_at_copy, &copy, err);
+
+        if (r >= 0)
+                *ret = profile->confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
+        return r;
+}
+
+/* storaged's own moves and merges leave a mark of their pivot. */
+static int note_mirror(Job *j, const Need *disk, StrList *mirrors, struct storaged_error *err)
+{
+        GuestVolumeState state = { 0 };
+        Holds holds = { 0 };
+        int r = disk->volid ? job_guest_volume_state(j, disk->volid, &state, err) : 0;
+
+        if (r >= 0 && disk->volid && holds_find_here(job_get_core(j), disk->volid, &holds) < 0)
+                return error_oom(err);
+        if (r < 0 || state.is_moving || holds.of[HOLD_SNAPSHOTS].node[0])
+                return r;
+        if (strlist_adds(mirrors, disk->volid ?: disk->path ?: "") < 0 ||
+            strlist_adds(mirrors, json_get_string(disk->mirror, "path") ?: "the target of its block job") < 0)
+                return error_oom(err);
+        return 0;
+}
+
+/*
+ * With these notes, the next owner can tell the traces of known work from a change that was not published. Only a
+ * guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.
+ */
+static int note_work(Job *j, const char *id, const Portable *p, uint64_t read_s, bool is_changed, HaProfile *ret,
                      struct storaged_error *err)
 {
         AUTO(freep) char *status = domain_read_status(job_get_core(j), p->guest.name);
@@ -307,16 +352,21 @@ static int note_work(Job *j, const char *id, const Portable *p, uint64_t read_s,
         if (!p->domain.is_active) {
                 ret->confirmed_s = before.confirmed_s;
                 ret->has_block_job = before.has_block_job;
+                ret->has_idle_bases = before.has_idle_bases;
                 ret->scratch = before.scratch;
-                before.scratch = STRLIST_INIT;
-                return r;
+                ret->mirrors = before.mirrors;
+                before.scratch = before.mirrors = STRLIST_INIT;
+                return r < 0 || !is_changed ? r : job_definition_get_time(j, id, &before, &ret->confirmed_s, err);
         }
         ret->has_block_job = status && strstr(status, "<blockjob ");
+        ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
         GUEST_EACH_NEED (n, &p->guest) {
                 if (before.confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
                         ret->confirmed_s = read_s;
                 if (n->role == NEED_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
                         return error_oom(err);
+                if (r >= 0 && n->mirror)
+                        r = note_mirror(j, n, &ret->mirrors, err);
         }
         return r;
 }
@@ -334,13 +384,13 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = make_media_optional(j, name, &p, err) ?: note_work(j, id, &p, read_s, &profile, err);
+        r = make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: note_work(j, id, &p, read_s, agreed && !str_eq(agreed, p.domain.xml), &profile, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         /* The profile first: the proofs must cover every storage that the copy names. */
-        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err) ?: job_domain_publish(j, name, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err) ?: job_domain_publish(j, name, err);
         if (r < 0 || str_eq(agreed, p.domain.xml))
                 return r;
         return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);

@@ -30,6 +30,9 @@ int portable_make_profile(const Portable *p, HaProfile *ret);
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
 /* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
+/* When the guest is last known to have run with the cluster's copy, in seconds since 1970; 0: there is no copy. */
+int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret,
+                            struct storaged_error *err);
 /* job_domain_publish_firmware() for the owner of the HA resource `id`. */
 int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
                                     struct storaged_error *err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/guest/stranded.h"
 
+#include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/guest/definitions.h"
 #include "core/guest/overlays.h"
@@ -120,9 +121,12 @@ static int take_disks(Job *j, const Guest *g, struct storaged_error *err)
         if (r >= 0 && !has_lease)
                 r = node_check_gone(job_get_core(j), g->node, err);
         if (r >= 0)
-                r = job_find_newer_overlays(
-                        j, &p.guest, &(KnownLayers) { o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT }, tops,
-                        err);
+                r = job_find_newer_overlays(j, &p.guest,
+                                            &(KnownLayers) { o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT,
+                                                             &STRLIST_INIT,
+                                                             .lost_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
+                                                             .override = "define it by hand" },
+                                            tops, err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
         return error_set(err, -ESTALE, "it has overlays that its published definition lacks: define it by hand, on %s",

@@ -21,12 +21,14 @@
 #include "wire/guest.h"
 #include "wire/image/image.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 #define DEPTH_MAX 256 /* ends a chain that is a circle */
 #define OPEN_FLAGS (O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
 #define ANONYMOUS_UID 65534
 #define SUBDIRECTORIES_MAX 3
 #define FLUSH_NS UINT64_C(2000000000)
+#define NS_PER_S UINT64_C(1000000000)
 #define TREE_USEC (2 * USEC_PER_SEC) /* a share may also hold millions of other files */
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
@@ -284,15 +286,34 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
         return r < 0 ? error_set(err, r, "can't read the images in %s: %s", dir, strerror(-r)) : 0;
 }
 
-/* 0 unless it is a regular file. A link is not followed: it may lead to a mount that hangs. */
+/* --- images that may have replaced a disk */
+
+/* A link is not followed: it may lead to a mount that hangs. */
+static int look(const char *path, struct statx *ret)
+{
+        const unsigned mask = STATX_TYPE | STATX_MTIME | STATX_BTIME | STATX_NLINK | STATX_SIZE;
+
+        return statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, mask, ret) < 0 ? -errno : 0;
+}
+
+static uint64_t to_ns(struct statx_timestamp t)
+{
+        return (uint64_t) t.tv_sec * NS_PER_S + t.tv_nsec;
+}
+
+/* 0 unless it is a regular file. */
 static uint64_t get_mtime_ns(const char *path)
 {
         struct statx st;
 
-        if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC | AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_MTIME, &st) < 0 ||
-            !S_ISREG(st.stx_mode))
-                return 0;
-        return (uint64_t) st.stx_mtime.tv_sec * 1000000000 + st.stx_mtime.tv_nsec;
+        return look(path, &st) < 0 || !S_ISREG(st.stx_mode) ? 0 : to_ns(st.stx_mtime);
+}
+
+/* Not every file system keeps that time, which is no later than the last write. */
+static uint64_t get_birth_s(const struct statx *st)
+{
+        return (uint64_t) (st->stx_mask & STATX_BTIME && st->stx_btime.tv_sec > 0 ? st->stx_btime : st->stx_mtime)
+                .tv_sec;
 }
 
 /* 1 or 0. A pool has the files of all guests, so an unreadable one counts only if it is named like an overlay. */
@@ -311,13 +332,16 @@ static int is_overlay_of(const char *path, const char *image)
         return r == -ENOMEM || file_has_same_stem(path, image) ? r : 0;
 }
 
-/* The search for the overlays that are newer than an image. */
+/* The search for the images that are newer than a disk. */
 typedef struct Search {
         const char *image;
+        const char *base; /* what the image is built on; or NULL */
+        uint64_t bytes;   /* its size for the guest; 0: copies are not wanted */
         uint64_t since_ns, deadline_usec;
-        json_object *except;
-        StrList *found;
-        uint64_t born_s; /* an older file is somebody else's */
+        uint64_t written_s, born_s; /* a file with another name that is older is somebody else's */
+        uint64_t lost_s;            /* so is a copy that is younger */
+        json_object *except, *copies;
+        StrList *overlays;
 } Search;
 
 /* The folders of other guests, backups and templates may be many, and a container's is its own. */
@@ -328,62 +352,119 @@ static bool may_hold_overlays(const Search *s, const char *dir, const char *name
         return !str_eq(name, "dump") && !str_eq(name, "template") && !str_eq(name, "private");
 }
 
-/* Not every file system keeps the time of birth, which is no later than the last write. */
-static bool was_born_before(const char *path, uint64_t time_s)
+/* The size for the guest, and in *ret_base the backing file or NULL. */
+static uint64_t measure(const char *path, const char *format, uint64_t length, char **ret_base)
 {
-        struct statx st;
+        AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
+        ImageInfo info = { 0 };
 
-        return statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_MTIME | STATX_BTIME, &st) == 0 &&
-               (uint64_t) (st.stx_mask & STATX_BTIME && st.stx_btime.tv_sec > 0 ? st.stx_btime : st.stx_mtime).tv_sec <
-                       time_s;
+        if (read_header(path, format, &info, &data_files) < 0)
+                return length;
+        *ret_base = info.backing[0] ? resolve(path, info.backing) : NULL;
+        return info.bytes ?: length;
 }
 
+/* What `virsh blockcopy` makes: an image of the same size, with all layers or only the top one. */
+static bool may_be_copy(const Search *s, const char *path, const struct statx *st)
+{
+        AUTO(freep) char *base = NULL;
+
+        if (s->bytes == 0 || str_eq(path, s->image) || !json_is_utf8(path, strlen(path)) ||
+            (st->stx_mask & STATX_BTIME && get_birth_s(st) > s->lost_s))
+                return false;
+        return (measure(path, NULL, st->stx_size, &base) == s->bytes || st->stx_size == s->bytes) &&
+               (!base || str_eq(base, s->base));
+}
+
+static int examine(const Search *s, const char *path, const struct statx *st)
+{
+        const bool is_recent = (uint64_t) st->stx_mtime.tv_sec >= s->written_s && get_birth_s(st) >= s->born_s;
+        int r;
+
+        if (to_ns(st->stx_mtime) < s->since_ns || strlist_has(s->overlays, path) ||
+            (!is_recent && !file_has_same_stem(path, s->image)))
+                return 0;
+        r = is_ignored(volid_get_file_name(path)) ? 0 : is_overlay_of(path, s->image);
+        if (r != 0)
+                return r < 0 ? r : strlist_adds(s->overlays, path);
+        return is_recent && may_be_copy(s, path, st) ? json_push_unique(s->copies, path) : 0;
+}
+
+/* No file is younger than its directory, and one with two links has no subdirectories. */
+static bool may_have_news(const Search *s, const struct statx *dir)
+{
+        return dir->stx_nlink != 2 || (uint64_t) dir->stx_mtime.tv_sec >= s->born_s;
+}
+
+/* It goes on after a failure, and returns the first. -ETIMEDOUT: at the deadline. */
 static int search_directory(const Search *s, const char *dir, unsigned levels)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = fs_list_dir(dir, &names);
 
-        for (size_t i = 0; r == 0 && i < names.n && now_usec() < s->deadline_usec; i++) {
-                const char *name = names.items[i];
+        VEC_EACH (name, &names) {
                 AUTO(freep) char *path = NULL;
-                uint64_t written_ns;
-                struct stat st;
+                struct statx st;
+                int n;
 
-                if (is_ignored(name) || json_get(s->except, name) || !may_hold_overlays(s, dir, name))
+                if (now_usec() > s->deadline_usec)
+                        return -ETIMEDOUT;
+                if ((*name)[0] == '.' || str_ends_with(*name, ".subvol") || json_get(s->except, *name) ||
+                    !may_hold_overlays(s, dir, *name))
                         continue;
-                if (str_printf(&path, "%s/%s", dir, name) < 0)
-                        return -ENOMEM;
-                written_ns = get_mtime_ns(path);
-                if (written_ns == 0 && levels > 0 && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
-                        (void) search_directory(s, path, levels - 1);
-                if (written_ns > 0 && written_ns >= s->since_ns && !strlist_has(s->found, path) &&
-                    (file_has_same_stem(path, s->image) || !was_born_before(path, s->born_s)))
-                        r = is_overlay_of(path, s->image);
-                if (r > 0)
-                        r = strlist_adds(s->found, path);
+                n = str_printf(&path, "%s/%s", dir, *name) ?: look(path, &st);
+                if (n >= 0 && S_ISREG(st.stx_mode))
+                        n = examine(s, path, &st);
+                else if (n >= 0 && S_ISDIR(st.stx_mode) && levels > 0 && may_have_news(s, &st))
+                        n = search_directory(s, path, levels - 1);
+                r = r ?: n == -ENOENT || n == -EACCES ? 0 : n;
         }
         return r;
 }
 
-static int list_newer(const char *image, json_object *args, StrList *ret)
+static int search_trees(Search *s, json_object *args, json_object *answer)
 {
-        AUTO(freep) char *dir = strndup(image, (size_t) (strrchr(image, '/') - image));
-        const bool is_device = str_skip(image, "/dev/");
-        /* The cluster file system keeps whole seconds, so within that second only the image's own time tells the order.
-         */
-        const uint64_t after_ns = (json_get_uint(args, "after", 0) + is_device) * 1000000000;
-        Search s = { image, MAX(after_ns, get_mtime_ns(image)),  UINT64_MAX, json_get(args, "except"),
-                     ret,   json_get_uint(args, "born-after", 0) };
-        int r = !dir ? -ENOMEM : is_device ? 0 : search_directory(&s, dir, 0);
-
         JSON_EACH (tree, json_get(args, "trees")) {
                 AUTO(lookup_deinit) Lookup top = { 0 };
+                int r = lookup_path(json_object_get_string(tree), &top);
 
-                s.deadline_usec = now_usec() + TREE_USEC;
-                if (lookup_path(json_object_get_string(tree), &top) >= 0)
-                        (void) search_directory(&s, top.real, SUBDIRECTORIES_MAX);
+                s->deadline_usec = json_get_bool(args, "patient", false) ? UINT64_MAX : now_usec() + TREE_USEC;
+                if (r >= 0)
+                        r = search_directory(s, top.real, SUBDIRECTORIES_MAX);
+                if (r < 0 && json_add(answer, "unsearched", json_object_get(tree)) < 0)
+                        return -ENOMEM;
         }
-        return r;
+        return 0;
+}
+
+/* Adds all but the overlays to `answer`. */
+static int list_newer(const char *image, json_object *args, json_object *answer, StrList *ret)
+{
+        AUTO(freep) char *dir = NULL, *base = NULL;
+        struct statx st = { 0 };
+        const bool is_file = path_is_local(image) && !path_is_device(image) && look(image, &st) >= 0;
+        /* The cluster file system keeps whole seconds, so within that second only the image's own time tells the order.
+         */
+        const uint64_t after_ns = (json_get_uint(args, "after", 0) + !is_file) * NS_PER_S;
+        Search s = { image,
+                     .since_ns = MAX(after_ns, to_ns(st.stx_mtime)),
+                     .deadline_usec = UINT64_MAX,
+                     .written_s = json_get_uint(args, "written-after", 0),
+                     .born_s = json_get_uint(args, "born-after", 0),
+                     .lost_s = json_get_uint(args, "born-before", 0),
+                     .except = json_get(args, "except"),
+                     .copies = json_ensure(answer, "copies", json_object_new_array),
+                     .overlays = ret };
+        int r = json_add_uint(answer, "written", (uint64_t) st.stx_mtime.tv_sec);
+
+        if (s.lost_s > 0)
+                s.bytes = is_file ? measure(image, json_get_string(args, "format"), st.stx_size, &base)
+                                  : json_get_uint(args, "size", 0);
+        s.base = base;
+        if (r >= 0 && is_file)
+                r = str_printf(&dir, "%.*s", (int) (strrchr(image, '/') - image), image)
+                            ?: search_directory(&s, dir, 0);
+        return search_trees(&s, args, answer) ?: r;
 }
 
 /*
@@ -396,11 +477,14 @@ static bool is_snapshot_of(const char *overlay, const char *image)
                !strstr(strrchr(overlay, '/'), "scratch") && json_is_utf8(overlay, strlen(overlay));
 }
 
-/* A base is flushed just after its overlay is made. A template in another folder is never committed to. */
-static bool has_newer_base(const char *image, uint64_t after_s)
+/*
+ * A base is flushed just after its overlay is made. One in another folder is a template, which may have been touched,
+ * so it counts only while args["patient"]. A device has no time.
+ */
+static int check_bases(const char *image, json_object *args, json_object *answer)
 {
-        const uint64_t since_ns = MAX(after_s * 1000000000, get_mtime_ns(image)) + FLUSH_NS;
-        const size_t n_dir = (size_t) (strrchr(image, '/') + 1 - image);
+        const uint64_t since_ns = MAX(json_get_uint(args, "after", 0) * NS_PER_S, get_mtime_ns(image)) + FLUSH_NS;
+        const size_t n_dir = (size_t) (volid_get_file_name(image) - image);
         AUTO(freep) char *layer = strdup(image);
         ImageInfo info = { 0 };
 
@@ -410,37 +494,50 @@ static bool has_newer_base(const char *image, uint64_t after_s)
 
                 if (is_ignored(above) || read_header(above, info.backing_format, &info, &data_files) < 0 ||
                     !info.backing[0] || is_storages_own(above, info.backing))
-                        return false;
+                        return 0;
                 layer = resolve(above, info.backing);
-                if (layer && strncmp(layer, image, n_dir) == 0 && get_mtime_ns(layer) > since_ns)
-                        return true;
+                if (layer && (!path_is_local(layer) || path_is_device(layer)))
+                        return json_add_bool01(answer, "timeless-base", true);
+                if (layer && (strncmp(layer, image, n_dir) == 0 || json_get_bool(args, "patient", false)) &&
+                    get_mtime_ns(layer) > since_ns)
+                        return json_add_bool01(answer, "newer-base", true);
         }
-        return false;
+        return 0;
+}
+
+static bool is_newer_than(const char *image, const char *other)
+{
+        AUTO(lookup_deinit) Lookup found = { 0 };
+
+        return path_is_local(other) && lookup_path(other, &found) >= 0 && S_ISREG(found.st.st_mode) &&
+               get_mtime_ns(image) > get_mtime_ns(found.real);
 }
 
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err)
 {
-        const char *image = json_get_string(args, "path") ?: "";
+        const char *image = json_get_string(args, "path") ?: "", *mirror = json_get_string(args, "mirror");
         /* A device is not active yet, and the start reports a missing file. */
-        AUTO(freep) char *top = str_skip(image, "/dev/") ? strdup(image) : realpath(image, NULL);
+        AUTO(freep) char *top = path_is_local(image) && !path_is_device(image) ? realpath(image, NULL) : strdup(image);
         bool is_certain = true;
-        int r = 0;
+        int r = (*ret = json_object_new_object()) ? 0 : -ENOMEM;
 
-        *ret = json_object_new_object();
-        if (top && json_get_bool(args, "idle-base", false) && has_newer_base(top, json_get_uint(args, "after", 0)))
-                return json_add_bool01(*ret, "newer-base", true);
+        if (r == 0 && top && mirror)
+                r = json_add_bool01(*ret, "older-mirror", is_newer_than(top, mirror));
+        if (r == 0 && top && json_get_bool(args, "idle-base", false))
+                r = check_bases(top, args, *ret);
         for (unsigned depth = 1; r == 0 && top && is_certain; depth++) {
                 AUTO(strlist_deinit) StrList newer = STRLIST_INIT;
                 char shown[PATH_MAX];
                 const char *next;
 
-                r = list_newer(top, args, &newer);
+                r = list_newer(top, args, *ret, &newer);
                 if (newer.n == 0)
                         break;
                 next = newer.items[0];
                 is_certain = r == 0 && newer.n == 1 && depth < DEPTH_MAX && is_snapshot_of(next, top);
                 r = json_add_string(*ret, "overlay", is_certain ? next : str_show(next, strlen(next), shown, sizeof(shown)))
 ?: json_add_bool01(*ret, "certain", is_certain) ?: str_set(&top, next);
+                json_object_object_del(args, "format");
         }
         return r < 0 && r != -EACCES && r != -ENOENT
                        ? error_set(err, r, "can't read the images beside %s: %s", image, strerror(-r))

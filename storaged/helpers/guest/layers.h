@@ -16,11 +16,16 @@ int layers_find(json_object *places, json_object *disks, json_object **ret);
 int layers_find_overlays(const char *dir, json_object **ret, struct storaged_error *err);
 
 /*
- * {"overlay"?}: an image that is built on args["path"], and was written after it, in the second args["after"] or later.
- * It lies beside it or in one of args["trees"], and its name is no key of args["except"]. With "certain", it is the top
- * of the only such chain, and libvirt has made all its layers.
- * Unless it is named after the image, it was also made after args["born-after"].
- * With args["idle-base"], the answer is {"newer-base"} if a layer below the image was written that late.
+ * What may have replaced the disk args["path"]. It looks at the files beside it and in args["trees"] that were written
+ * after it, in the second args["after"] or later, and whose names are no keys of args["except"]. Unless one is named
+ * after the disk, it was also written since args["written-after"], and made since args["born-after"].
+ *
+ * "overlay"?: one that is built on it. With "certain", the top of the only such chain, whose layers libvirt has made.
+ * "copies": those that have its size, by args["format"] or args["size"], and were made until args["born-before"].
+ * "unsearched"?: a tree that could not be read to its end; unless args["patient"], within two seconds.
+ * "written": when the disk or that overlay was; 0: it is no file.
+ * "older-mirror"?: args["mirror"] is a file that was last written before the disk.
+ * With args["idle-base"], "newer-base"?: a layer below it was written that late; "timeless-base"?: one is no file.
  */
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);
 /* -EPERM if the owner of the file `model` is not allowed to open the image. */

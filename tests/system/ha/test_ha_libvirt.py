@@ -318,8 +318,7 @@ class Libvirt(LibvirtCase):
         self.n1.d.stop()
         definition = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
         definition.write_text(definition.read_text().replace("</uuid>", "</uuid><title>edited</title>"))
-        self.n1.d.kill = lambda: None
-        self.n1.lose_power()
+        self.cut_silent_n1()
         self.assertIn("first", self.wait_runs("web", self.n2, self.n3).virsh("snapshot-list", "web").out)
 
     def test_a_disk_that_was_named_by_hand_migrates_and_fails_over(self):
@@ -340,12 +339,13 @@ class Libvirt(LibvirtCase):
         self.add()
         self.n1.wait_unlocked()
         self.n1.d.stop()
-        published = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").stat().st_mtime
+        definition = Path(self.n2.pve, "priv/storaged/ha/guests/vm%3Aweb.xml")
+        definition.write_text(definition.read_text() + "\n")  # as from another version of libvirt, so the next node rewrites it
+        published = definition.stat().st_mtime
         self.n1.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         overlay = Path(self.disk).with_suffix(".nightly")
         self.n1.virsh("snapshot-create-as", "web", "later", "--disk-only", "--no-metadata")
-        self.n1.d.kill = lambda: None
-        self.n1.lose_power()
+        self.cut_silent_n1()
         # The closest call: the overlay was last written in the second in which the definition was published.
         os.utime(self.disk, (published - 1, published - 1))
         os.utime(overlay, (published, published))
@@ -389,10 +389,70 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("blockcommit", "web", "vda", "--active", "--pivot")
         pivoted = time.time()
         self.wait(lambda: os.path.getmtime(self.disk) > pivoted + 3, "the guest goes on in the base")
-        self.n1.d.kill = lambda: None
-        self.n1.lose_power()
+        self.cut_silent_n1()
         self.wait(lambda: "if a blockcommit has ended" in self.ha("status").out, "HA names the base")
         self.assertEqual(self.running("web"), [])
+
+    def cut_silent_n1(self):
+        self.n1.d.kill = lambda: None
+        self.n1.lose_power()
+
+    def wait_held_back(self, text):
+        self.wait(lambda: text in self.ha("status").out or self.running("web"), "HA says: " + text)
+        self.assertEqual(self.running("web"), [])
+        return next(n for n in self.nodes if n.name == self.record("web")["owner"])
+
+    def test_a_failover_does_not_boot_the_source_of_an_unpublished_blockcopy(self):
+        self.add()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        copy, other = self.images / "a/web-new.qcow2", self.images / "a/db.raw"
+        copy.parent.mkdir()
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--format", "qcow2", "--transient-job", "--wait", "--pivot")
+        other.write_bytes(bytes(1 << 20))
+        self.define(self.n3, "db", other)
+        self.cut_silent_n1()
+        heir = self.wait_held_back(f"{copy} may have its last writes")
+        self.edit(heir, f"type='raw'( cache[^<]*<source file=')[^']*", rf"type='qcow2'\1{copy}")
+        self.wait(lambda: "OK" in self.results(heir, "hastart"), "it runs, whatever other guests have written")
+
+    def test_a_failover_waits_for_the_administrator_after_a_blockcopy_to_anywhere(self):
+        self.add()
+        copy = Path(self.tmp, "local.raw")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait")
+        self.wait(lambda: self.stored("profiles/vm%3Aweb").get("mirrors"), "the job is published")
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n1.virsh("blockjob", "web", "vda", "--pivot")
+        self.cut_silent_n1()
+        copy.unlink()
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.ha("set", "vm:web", "--state", "disabled")
+        self.wait_stopped()
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait_runs("web", self.n2, self.n3)
+
+    def test_a_storage_that_hangs_holds_back_only_the_guest_of_a_silent_node(self):
+        self.n1.d.post("/storage", type="dir", storage="slow", path=self.dead.path, shared=1, content="images")
+        self.add()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n1.virsh("suspend", "web")
+        self.addCleanup(self.dead.resume)
+        self.dead.hang()
+        self.wait(lambda: "does not answer" in self.ha("status").out and time.time() > os.path.getmtime(self.disk) + 15, "n1 is silent")
+        self.cut_silent_n1()
+        self.wait_held_back("which can't be searched")
+        self.dead.resume()
+        heir = self.wait_runs("web", self.n2, self.n3)
+
+        self.n1.power_on()
+        heir.virsh("suspend", "web")
+        self.dead.hang()
+        self.wait(lambda: not self.n1.has("web") and time.time() > os.path.getmtime(self.disk) + 15, "n1 is back, and the disk is idle")
+        heir.wait_unlocked()
+        heir.lose_power()
+        self.wait_runs("web", *(n for n in self.nodes if n.is_on))
 
     def test_a_relocation_loses_neither_saved_memory_nor_a_late_snapshot(self):
         self.n1.virsh("start", "web")

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "core/guest/overlays.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/disks.h"
 #include "core/ha/store/identity.h"
@@ -193,10 +194,40 @@ static void a_namesake_replaces_only_a_guest_that_is_known_to_be_gone(void **sta
         assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = HA_NONE }, 03, 3));
 }
 
+/* Why a disk may not start whose node was lost at 1000; or "". */
+static const char *judge(uint64_t published_s, const StrList *mirrors, const char *found)
+{
+        static struct storaged_error err;
+        const KnownLayers known = {
+                .mirrors = mirrors, .published_s = published_s, .lost_s = 1000, .override = "say so"
+        };
+        const Need disk = { .slot = "vda", .volid = "filer:1/a.raw", .path = "/filer/a.raw" };
+        AUTO_JSON *o = json_tokener_parse(found);
+
+        return overlays_judge(&disk, &known, o, "n2", &err) < 0 ? err.text : "";
+}
+
+static void a_start_needs_evidence_that_the_disk_is_the_newest(void **state)
+{
+        const StrList none = STRLIST_INIT, job = { .items = (char *[]) { "filer:1/a.raw", "/dev/vg/b", NULL }, .n = 2 };
+
+        (void) state;
+        assert_string_equal(judge(0, &none, "{}"), "");
+        assert_string_equal(judge(997, &none, "{'unsearched': '/nas', 'timeless-base': 1}"), "");
+        assert_string_equal(judge(900, &none, "{'unsearched': '/nas', 'written': 999}"), "");
+        assert_non_null(strstr(judge(900, &none, "{'unsearched': '/nas', 'written': 950}"), "/nas"));
+        assert_non_null(strstr(judge(0, &none, "{'unsearched': '/nas', 'overlay': '/x', 'certain': 1}"), "/nas"));
+        assert_non_null(strstr(judge(900, &none, "{'timeless-base': 1}"), "blockcommit"));
+        assert_non_null(strstr(judge(1000, &none, "{'copies': ['/filer/b.raw']}"), "/filer/b.raw"));
+        assert_non_null(strstr(judge(1000, &job, "{'written': 1000}"), "/dev/vg/b"));
+        assert_string_equal(judge(1000, &job, "{'older-mirror': 1}"), "");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(disks_must_be_shared),
+                cmocka_unit_test(a_start_needs_evidence_that_the_disk_is_the_newest),
                 cmocka_unit_test(local_state_and_devices_are_refused),
                 cmocka_unit_test(a_profile_names_each_storage_once),
                 cmocka_unit_test(a_profile_shows_what_was_added_after_the_check),

@@ -68,6 +68,29 @@ static void a_cluster_at_rest_is_not_written_to(void **state)
         assert_true(f->d.actions.n == 0 && f->d.wake_usec == 0);
 }
 
+static void the_first_loss_is_remembered_until_the_guest_runs_again(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = with_lost_node();
+        HaRecord *r = &f->records[LAST];
+
+        (void) state;
+        f->node_facts[LAST].published_s = 40;
+        f->node_facts[LAST].member_s = 90;
+        decide(f, T0 + 13 * S);
+        assert_true(r->state == HA_STATE_FENCE && r->published_s == 40 && r->lost_s == 90);
+
+        r->state = HA_STATE_STARTED; /* its next node is lost before it has started there */
+        f->node_facts[LAST].published_s = f->node_facts[LAST].member_s = 200;
+        decide(f, T0 + 14 * S);
+        assert_true(r->state == HA_STATE_FENCE && r->published_s == 40 && r->lost_s == 90);
+
+        r->state = HA_STATE_STARTED;
+        r->owner = 0;
+        f->facts[LAST].report = (HaReport) { r->order, HA_OUTCOME_RUNNING };
+        decide(f, T0 + 15 * S);
+        assert_int_equal(r->lost_s, 0);
+}
+
 /* Its node has reported it as stopped. */
 static void stop(Fixture *f, int resource)
 {
@@ -461,6 +484,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(migrations_take_turns),
+                cmocka_unit_test(the_first_loss_is_remembered_until_the_guest_runs_again),
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),
                 cmocka_unit_test(memory_never_keeps_a_guest_from_its_own_node),

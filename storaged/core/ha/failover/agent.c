@@ -270,6 +270,18 @@ static void drive_all(Core *c, HaAgent *a, const HaStore *s)
 
 /* --- the report */
 
+bool ha_agent_is_behind(const Core *c)
+{
+        const Resident *r;
+
+        if (!c->ha_agent || !c->ha_agent->has_answers)
+                return true;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                if ((r->is_owner && !r->is_known) || resident_is_unpublished(r))
+                        return true;
+        return false;
+}
+
 static bool is_ha_guest(const HaAgent *a, pid_t pid)
 {
         const Resident *r;

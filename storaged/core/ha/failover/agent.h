@@ -10,6 +10,8 @@ extern const Duty ha_agent_duty;
 void ha_agent_open(void);
 /* After the jobs have ended. */
 void ha_agent_end(Core *c);
+/* Whether a guest of this node may have disks that the cluster does not know of. */
+bool ha_agent_is_behind(const Core *c);
 /* Fails unless the domain may start here. */
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err);
 /* The same for a request, such as that of a unit's ExecStartPre. Copies the name. */

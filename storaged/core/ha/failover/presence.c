@@ -9,6 +9,7 @@
 #include "core/fencing/locks.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/upkeep.h"
+#include "core/ha/failover/agent.h"
 #include "core/ha/failover/beats.h"
 #include "core/ha/failover/manager.h"
 #include "core/ha/store/store.h"
@@ -18,7 +19,8 @@
 #define SILENCE_USEC (10 * USEC_PER_SEC)
 
 typedef struct HaPresence {
-        json_object *beats; /* {NODE: {"usec", "boot", "manager", "heard": this node's monotonic time}} */
+        json_object *beats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
+        json_object *times; /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
         json_object *files; /* {NODE: its last stored beat} */
         int fd;             /* for beats.h */
         bool is_hearing;
@@ -36,6 +38,7 @@ void ha_presence_close(Core *c)
 
         if (p) {
                 json_object_put(p->beats);
+                json_object_put(p->times);
                 json_object_put(p->files);
                 closep(&p->fd);
                 json_object_put(p->seen);
@@ -62,6 +65,14 @@ bool ha_presence_is_alive(const Core *c, const char *node)
 uint64_t ha_presence_get_beat(const Core *c, const char *node)
 {
         return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
+}
+
+void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s)
+{
+        json_object *times = c->ha ? json_get(c->ha->times, node) : NULL;
+
+        *ret_published_s = json_get_uint(times, "published", 0);
+        *ret_member_s = json_get_uint(times, "member", 0);
 }
 
 const char *ha_presence_get_manager(const Core *c)
@@ -130,10 +141,19 @@ static void elect(Core *c)
         p->alive = alive;
 }
 
+static int note_time(HaPresence *p, const char *node, const char *what, uint64_t wall_usec)
+{
+        return json_add_uint(json_ensure(p->times, node, json_object_new_object), what, wall_usec / USEC_PER_SEC);
+}
+
+/* The first one may come from a file of any age. */
 static int hear(HaPresence *p, const char *node, json_object *beat)
 {
         if (!json_object_is_type(beat, json_type_object))
                 return 0;
+        if (json_get(p->beats, node) && !json_get_bool(beat, "behind", false) &&
+            note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
+                return -ENOMEM;
         return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->beats, node, json_object_get(beat));
 }
 
@@ -192,7 +212,8 @@ static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
                 p->cold_start_usec = now_usec();
         if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
             json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
-            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 || !heard)
+            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 ||
+            (ha_agent_is_behind(c) && json_add_bool01(beat, "behind", true) < 0) || !heard)
                 return error_oom(err);
         p->is_hearing = job_beats_exchange(j, &p->fd, beat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
@@ -216,7 +237,7 @@ static int open_presence(Core *c)
         if (c->ha)
                 c->ha->fd = -EBADF;
         if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->files = json_object_new_object()) &&
-            (c->ha->seen = json_object_new_object()))
+            (c->ha->seen = json_object_new_object()) && (c->ha->times = json_object_new_object()))
                 return 0;
         ha_presence_close(c);
         return -ENOMEM;
@@ -238,6 +259,18 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < silent.n; i++)
                 r = job_locks_break_hung(j, silent.items[i], err);
         return r;
+}
+
+static int note_members(Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - c->ha->read_usec);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && note_time(c->ha, m->name, "member", read_usec) < 0)
+                        return -ENOMEM;
+        return 0;
 }
 
 static int beat(Job *j, void *data, struct storaged_error *err)
@@ -265,6 +298,8 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         if (r < 0)
                 return r;
         c->ha->read_usec = began;
+        if (note_members(c) < 0)
+                return error_oom(err);
         if (c->ha->may_have_missed)
                 c->ha->members_usec = now_usec();
         c->ha->may_have_missed = false;

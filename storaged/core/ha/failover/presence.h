@@ -12,6 +12,8 @@ void ha_presence_close(Core *c);
 bool ha_presence_is_alive(const Core *c, const char *node);
 /* The node's last sign of life, in seconds since 1970; 0: none. */
 uint64_t ha_presence_get_beat(const Core *c, const char *node);
+/* HaNodeFacts.published_s and member_s */
+void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s);
 /* Borrowed until the caller waits; NULL: there is none. */
 const char *ha_presence_get_manager(const Core *c);
 /* HaCluster.manager_usec; 0: this node is not the manager. */

@@ -131,6 +131,12 @@ bool resident_needs_sync(const Resident *r)
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
 
+bool resident_is_unpublished(const Resident *r)
+{
+        return resident_is_domain(r) && r->is_owner && r->is_managed && r->pid > 0 && !r->is_migrating &&
+               differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled);
+}
+
 /* --- its UEFI variables and TPM state */
 
 static uint64_t look_at_firmware(const Resident *r)
@@ -447,12 +453,16 @@ static bool is_image_locked(const struct storaged_error *why)
                strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
 }
 
+/* The leases alone would miss it: one follows a pivot even if the definition can't. */
 static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
 {
-        enum ha_disks_place place = HA_DISKS_FREE;
-        int n = r->guest.runner->check_recovery ? job_ha_disks_locate(j, volumes, &place, err) : 0;
+        enum ha_disks_place place = HA_DISKS_ELSEWHERE;
+        int n;
 
-        return n < 0 || place < HA_DISKS_ORPHANED ? n : r->guest.runner->check_recovery(j, &r->guest, err);
+        if (!r->guest.runner->check_recovery)
+                return 0;
+        n = r->record.lost_s > 0 ? 0 : job_ha_disks_locate(j, volumes, &place, err);
+        return n < 0 || place < HA_DISKS_ORPHANED ? n : r->guest.runner->check_recovery(j, &r->guest, &r->record, err);
 }
 
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)

@@ -101,4 +101,6 @@ bool resident_is_domain(const Resident *r);
 bool resident_has_namesake(const Resident *r);
 /* Whether its definition has changed here, and the cluster's copy has to follow. */
 bool resident_needs_sync(const Resident *r);
+/* Whether it runs here, and may have changed its disks since the last copy. */
+bool resident_is_unpublished(const Resident *r);
 bool resident_has_new_firmware(const Resident *r);

@@ -3,11 +3,8 @@
  */
 #include "core/ha/failover/runner.h"
 
-#include <sys/param.h>
-
 #include "base/clock.h"
 #include "base/log.h"
-#include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
@@ -15,12 +12,10 @@
 #include "core/guest/portable.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
-#include "core/ha/failover/presence.h"
 #include "core/ha/store/identity.h"
-#include "core/job/record.h"
+#include "wire/json-rows.h"
 
 #define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
-#define PUBLISH_S 10
 #define SETTINGS_SIZE_MAX 65536
 
 FsSeen ha_domain_look(const Core *c, const char *name)
@@ -148,46 +143,21 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
-typedef struct Published {
-        const char *id;
-        FsSeen seen;
-} Published;
-
-static int look_at_copy(Core *c, void *data, struct storaged_error *err)
-{
-        AUTO(freep) char *name = NULL, *path = NULL;
-        Published *p = data;
-        int r = record_name(p->id, &name) ?: record_path(&c->paths, RECORD_HA_DEFINITION, name, &path) ?: fs_look(path, &p->seen);
-
-        return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
-}
-
-/* The earliest among the lost nodes, less the time that a publication takes; or 0. */
-static uint64_t get_last_sign_of_life(const Core *c)
-{
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-        uint64_t earliest_s = UINT64_MAX;
-
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_online)
-                        earliest_s = MIN(earliest_s, ha_presence_get_beat(c, m->name));
-        return earliest_s == UINT64_MAX || earliest_s < PUBLISH_S ? 0 : earliest_s - PUBLISH_S;
-}
-
-/* Its last node may have failed to publish a snapshot, for example because storaged was down there. */
-static int check_recovery(Job *j, const HaGuest *g, struct storaged_error *err)
+/* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
+static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, struct storaged_error *err)
 {
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO_JSON *args = json_object_new_object();
         json_object *tops = json_ensure(args, "tops", json_object_new_object);
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        Published copy = { g->id };
-        int r = job_aside(j, look_at_copy, &copy, err) ?: job_ha_profile_read(j, g->id, &profile, err) ?: job_portable_read(j, g->name, &p, err);
-        const KnownLayers known = { MAX(copy.seen.mtime_ns / 1000 / USEC_PER_SEC, profile.confirmed_s),
-                                    &profile.scratch, profile.confirmed_s > 0 && !profile.has_block_job,
-                                    get_last_sign_of_life(job_get_core(j)) };
+        KnownLayers known = { .scratch = &profile.scratch,
+                              .mirrors = &profile.mirrors,
+                              .published_s = record->published_s,
+                              .lost_s = record->lost_s,
+                              .override = "set its state to disabled, and then to started" };
+        int r = job_ha_profile_read(j, g->id, &profile, err) ?: job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
 
+        known.are_bases_idle = profile.confirmed_s > 0 && (!profile.has_block_job || profile.has_idle_bases);
         if (r >= 0)
                 r = tops ? job_find_newer_overlays(j, &p.guest, &known, tops, err) : error_oom(err);
         if (r < 0 || json_object_object_length(tops) == 0)

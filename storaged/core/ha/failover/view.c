@@ -113,6 +113,7 @@ static void observe_node(Core *c, HaView *v, int node)
                 .memory = v->reports[node].memory,
                 .votes = m ? m->votes : 0,
         };
+        ha_presence_get_times(c, name, &v->node_facts[node].published_s, &v->node_facts[node].member_s);
 }
 
 static int find_guest(const HaView *v, const char *id, const HaRecord *record)

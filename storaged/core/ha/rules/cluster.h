@@ -77,6 +77,9 @@ typedef struct HaNodeFacts {
         bool has_locks;        /* cluster locks, made before it went down */
         uint64_t memory;       /* bytes for HA guests: all, less the host's and those of other guests */
         unsigned votes;
+        /* Since 1970; 0: not known. When it last said that the cluster knows its guests' disks, and was last a member.
+         */
+        uint64_t published_s, member_s;
 } HaNodeFacts;
 
 typedef struct HaStorage {
@@ -108,12 +111,14 @@ typedef struct HaRecord {
         uint64_t number;
         uint64_t order; /* changes whenever the owner has something new to do; its report repeats it */
         enum ha_state state;
-        int owner;         /* like the other nodes here, HA_NONE if it is no longer in the cluster */
-        int target;        /* of a move. In `fence`: of a migration, so the guest may run there */
-        int wish;          /* where a command sends it, until that move begins */
-        int home;          /* the node that it left for maintenance */
-        uint64_t boots;    /* the owner's, when the order was given: a start order ends with that boot */
-        int origin;        /* the node from which it has failed over, until it runs again */
+        int owner;      /* like the other nodes here, HA_NONE if it is no longer in the cluster */
+        int target;     /* of a move. In `fence`: of a migration, so the guest may run there */
+        int wish;       /* where a command sends it, until that move begins */
+        int home;       /* the node that it left for maintenance */
+        uint64_t boots; /* the owner's, when the order was given: a start order ends with that boot */
+        int origin;     /* the node from which it has failed over, until it runs again */
+        /* Until it runs again, what its last node may have failed to publish: see KnownLayers in guest/overlays.h. */
+        uint64_t published_s, lost_s;
         HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
         HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
         unsigned restarts, relocations, failed_moves;

@@ -44,8 +44,8 @@ static bool is_same_node(const HaNodeRecord *a, const HaNodeRecord *b)
 static bool is_same_resource(const HaRecord *a, const HaRecord *b)
 {
         return a->order == b->order && a->wish == b->wish && a->home == b->home && a->origin == b->origin &&
-               a->tried == b->tried && a->lacking == b->lacking && a->restarts == b->restarts &&
-               a->relocations == b->relocations && a->failed_moves == b->failed_moves &&
+               a->lost_s == b->lost_s && a->tried == b->tried && a->lacking == b->lacking &&
+               a->restarts == b->restarts && a->relocations == b->relocations && a->failed_moves == b->failed_moves &&
                a->stop_timeout_s == b->stop_timeout_s && a->is_wish_live == b->is_wish_live &&
                a->is_evacuating == b->is_evacuating && a->is_queued == b->is_queued && a->is_guarded == b->is_guarded &&
                a->is_unstoppable == b->is_unstoppable;

@@ -179,6 +179,10 @@ static void take_report(const Case *k)
         enum ha_outcome outcome = ha_get_outcome(r, k->facts);
         const HaNodeRecord *owner = &k->round->d->nodes[r->owner];
 
+        /* `disabled` is also how an administrator ends a wait for missing data. */
+        if (outcome == HA_OUTCOME_RUNNING ? r->state != HA_STATE_FENCE
+                                          : r->state == HA_STATE_STARTED && k->request == HA_REQUEST_DISABLED)
+                r->published_s = r->lost_s = 0;
         if (is_moving(r)) {
                 take_move_report(k, outcome);
         } else if (r->state == HA_STATE_REQUEST_STOP) {
@@ -292,6 +296,18 @@ static void take_proofs(const Case *k)
                 enter(k, HA_STATE_RECOVERY);
 }
 
+/* If it has not run since an earlier loss, that one counts. What a node says after a reboot is of no use. */
+static void note_loss(const Case *k)
+{
+        const HaNodeFacts *f = &k->round->c->node_facts[k->record->owner];
+        HaRecord *r = k->record;
+
+        if (r->lost_s > 0)
+                return;
+        r->published_s = k->round->d->nodes[r->owner].proof == HA_PROOF_REBOOT ? 0 : f->published_s;
+        r->lost_s = f->member_s ?: k->round->c->wall_usec / USEC_PER_SEC;
+}
+
 static void take_owner_down(const Case *k)
 {
         HaRecord *r = k->record;
@@ -302,6 +318,7 @@ static void take_owner_down(const Case *k)
                 act(k, HA_ACTION_MOVE_FAILED, r->target);
         if (r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP || is_moving(r) ||
             (r->state == HA_STATE_STOPPED && k->request != HA_REQUEST_DISABLED && k->round->c->mode == HA_ARMED)) {
+                note_loss(k);
                 enter(k, HA_STATE_FENCE);
                 r->target = target;
         }

@@ -43,6 +43,8 @@ static const JsonField profile_fields[] = {
         JSON_STRING(HaProfile, tie, "tie"),
         JSON_UINT(HaProfile, confirmed_s, "confirmed"),
         JSON_BOOL(HaProfile, has_block_job, "block-job"),
+        JSON_BOOL(HaProfile, has_idle_bases, "idle-bases"),
+        JSON_STRINGS(HaProfile, mirrors, "mirrors"),
         JSON_STRINGS(HaProfile, scratch, "scratch"),
         JSON_UINT(HaProfile, n_optional, "optional"),
         JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),

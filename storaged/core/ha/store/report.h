@@ -48,6 +48,8 @@ typedef struct HaProfile {
         StrList scratch;      /* the files of the backup that was under way when it last ran */
         uint64_t confirmed_s; /* when it last ran with the published definition; 0: it has had no layers or backups */
         bool has_block_job;   /* at that time */
+        bool has_idle_bases;  /* but none was a commit */
+        StrList mirrors;      /* pairs: a disk that somebody else's job was copying or committing, and the target */
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;

@@ -60,6 +60,8 @@ static const JsonField record_fields[] = {
         JSON_STRING(StoredRecord, wish, "wish"),
         JSON_STRING(StoredRecord, home, "home"),
         JSON_STRING(StoredRecord, origin, "origin"),
+        JSON_UINT(StoredRecord, r.published_s, "published"),
+        JSON_UINT(StoredRecord, r.lost_s, "lost"),
         JSON_UINT(StoredRecord, r.boots, "boots"),
         JSON_STRINGS(StoredRecord, tried, "tried"),
         JSON_STRINGS(StoredRecord, lacking, "lacking"),
