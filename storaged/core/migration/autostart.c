@@ -86,7 +86,9 @@ void autostart_note_refusal(const Core *c, const char *name, int code)
 {
         AUTO(autostart_deinit) Autostart a = { 0 };
 
-        if (!domain_may_start_later(code) || load(c, &a, NULL) < 0 || a.is_done || !str_eq(a.current, name))
+        /* A volume is missing until its share is mounted, or its LUN has appeared. */
+        if ((!domain_may_start_later(code) && code != -ENOENT) || load(c, &a, NULL) < 0 || a.is_done ||
+            !str_eq(a.current, name))
                 return;
         a.is_postponed = true;
         (void) store(c, &a, NULL); /* else the start is not repeated */

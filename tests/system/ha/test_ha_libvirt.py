@@ -3,10 +3,13 @@
 """High availability of libvirt guests: three nodes, each with a real libvirtd, and a guest that counts on a shared disk."""
 import base64
 import contextlib
+import fcntl
+import hashlib
 import json
 import os
 import re
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -88,9 +91,15 @@ class Libvirt(LibvirtCase):
         for text, more in (("no network filter 'strict'", "<interface type='ethernet'><filterref filter='strict'/></interface></devices>"),
                            ("gone.iso", f"<disk device='cdrom'><source file='{self.images}/gone.iso'/><target dev='hdc'/></disk></devices>"),
                            ("/srv/gone", "<filesystem><source dir='/srv/gone'/><target dir='x'/></filesystem></devices>"),
+                           ("address 10.77.0.1", "<serial type='tcp'><source mode='bind' host='10.77.0.1' service='4555'/></serial></devices>"),
+                           ("/srv/logs", "<serial type='file'><source path='/srv/logs/web'/></serial></devices>"),
+                           ("/dev/ttyGone", "<serial type='dev'><source path='/dev/ttyGone'/></serial></devices>"),
+                           ("no NUMA node 60", "</devices><numatune><memory nodeset='60'/></numatune>"),
                            ("no processor 1000", "</devices><cputune><vcpupin vcpu='0' cpuset='1000'/></cputune>")):
             self.edit(self.n1, "^.+", plain.replace("</devices>", more))
             self.wait(lambda text=text: text in self.ha("plan").out, "the plan says: " + text)
+        self.edit(self.n1, "^.+", re.sub("<graphics.*</graphics>", f"<graphics type='vnc' listen='{self.n1.ip}'/>", plain, flags=re.S))
+        self.wait(lambda: f"address {self.n1.ip}" in self.ha("plan").out, "the plan names the address of the console")
         self.edit(self.n1, "^.+", plain)
         self.edit(self.n1, "</os>", "<kernel>/boot/only-here</kernel></os>")
         self.wait(lambda: "there is no file '/boot/only-here'" in self.ha("plan").out, "the plan names the file")
@@ -106,6 +115,41 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: re.search("can't run it.*vlan20", self.ha("status").out, re.S), "both have tried")
         run("ip", "-n", "n2", "link", "add", "vlan20", "up", "type", "bridge")
         self.wait_runs("web", self.n2)
+
+    def test_a_volume_that_appears_late_costs_neither_autostart_nor_ha_a_try(self):
+        away = self.disk + ".away"
+        self.n1.virsh("autostart", "web")
+        self.n1.d.stop()
+        Path(self.n1.root, "run/storaged/autostart.json").unlink()
+        os.rename(self.disk, away)
+        self.n1.start()
+        self.wait(lambda: "has no volume" in self.n1.d.log, "autostart has tried")
+        os.rename(away, self.disk)
+        self.wait(lambda: "started, because it has autostart" in self.n1.d.log, "autostart has tried again")
+        self.add()
+        self.ha("set", "vm:web", "--max_relocate", "0")  # its early end counts as one failure
+        os.rename(self.disk, away)
+        os.kill(self.n1.pid_of("web"), signal.SIGKILL)
+        self.wait(lambda: "can't run it" in self.ha("status").out and self.record("web").get("state") == "stopped", "no node sees the disk")
+        os.rename(away, self.disk)
+        self.wait_runs("web", *self.nodes)
+
+    def test_a_lock_of_virtlockd_uses_no_try(self):
+        space = Path(self.tmp, "lockspace")
+        space.mkdir()
+        self.n1.libvirtd.stop()
+        with Path(self.n1.root, "etc/libvirt/qemu.conf").open("a", encoding="ascii") as f:
+            f.write('lock_manager = "lockd"\n')
+        Path(self.n1.root, "etc/libvirt/qemu-lockd.conf").write_text(f'file_lockspace_dir = "{space}"\n')
+        lockd = self.enterContext(subprocess.Popen([*self.n1.libvirtd.argv[:-3], "virtlockd"], stderr=subprocess.DEVNULL))
+        self.addCleanup(lockd.kill)
+        self.n1.libvirtd.start()
+        with (space / hashlib.sha256(self.disk.encode()).hexdigest()).open("w") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX, 1)
+            self.ha("add", "vm:web", "--max_restart", "0", "--max_relocate", "0")
+            self.wait(lambda: len(self.results(self.n1, "hastart")) > 1, "it is tried again")
+            self.assertIn("Lockspace", self.results(self.n1, "hastart")[0])
+        self.wait(lambda: "OK" in self.results(self.n1, "hastart"), "it runs")
 
     def test_a_guest_that_ends_while_libvirtd_is_down_starts_elsewhere(self):
         self.add()
@@ -433,7 +477,7 @@ class Libvirt(LibvirtCase):
         self.wait_runs("web", self.n2, self.n3)
 
     def test_a_storage_that_hangs_holds_back_only_the_guest_of_a_silent_node(self):
-        self.n1.d.post("/storage", type="dir", storage="slow", path=self.dead.path, shared=1, content="images")
+        self.n1.d.post("/storage", type="dir", storage="slow", path=self.dead.path, shared=1, content="images", force=1)
         self.add()
         self.n1.wait_unlocked()
         self.n1.d.stop()

@@ -30,6 +30,13 @@ void ha_fitness_doubt(Resident *r)
         duty_want(r->core, &ha_fitness_duty, 0);
 }
 
+void ha_fitness_note_failure(Resident *r, const char *why)
+{
+        (void) str_set(&r->unfit, why);
+        r->fit_due_usec = r->unfit_until_usec = now_usec() + UNFIT_USEC;
+        duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+}
+
 /* Those of guests and containers come and go. */
 static uint64_t look_at_interfaces(void)
 {
@@ -74,7 +81,9 @@ static void take_answer(Resident *r, int code, const struct storaged_error *why)
                 duty_want(r->core, &ha_agent_duty, 0);
         if (resident_is_domain(r))
                 a->libvirt = is_down ? *why : (struct storaged_error) STORAGED_ERROR_INIT;
-        if (!is_down)
+        if (code == 0 && now_usec() < r->unfit_until_usec)
+                r->fit_due_usec = r->unfit_until_usec;
+        else if (!is_down)
                 (void) str_set(&r->unfit, code < 0 ? why->text : NULL); /* else the next check notes it */
 }
 

@@ -13,3 +13,5 @@ void job_ha_fitness_check(Job *j, Resident *r);
 void ha_fitness_doubt(Resident *r);
 /* Why it would not start here; borrowed, or NULL. */
 const char *ha_fitness_get_obstacle(const Resident *r);
+/* A start has failed for a reason that the check does not see. This node gets another try after a pause. */
+void ha_fitness_note_failure(Resident *r, const char *why);

@@ -446,13 +446,6 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
         return n < 0 ? n : r->pid > 0 ? answer(r, HA_OUTCOME_RUNNING, NULL) : answer_stopped(j, r);
 }
 
-/* QEMU's words for a lock that could not be seen before: on a file that is no volume, or in NFS's grace period. */
-static bool is_image_locked(const struct storaged_error *why)
-{
-        return strstr(why->text, "Is another process using the image") || strstr(why->text, "Failed to get \"") ||
-               strstr(why->text, "Failed to get shared \"") || strstr(why->text, "Failed to lock byte");
-}
-
 /* The leases alone would miss it: one follows a pivot even if the definition can't. */
 static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
 {
@@ -470,6 +463,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
         const HaRunner *runner = r->guest.runner;
 
+        r->refusal = 0;
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
@@ -480,7 +474,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
                 job_log(j, "warning: %s", why->text);
         r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return domain_may_start_later(r->refusal) || is_image_locked(why) ? HA_OUTCOME_BLOCKED
+                return domain_may_start_later(r->refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
                                                                                   : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* unless it has a process */
@@ -500,10 +494,9 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
                 return answer(r, HA_OUTCOME_RUNNING, NULL);
         if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
                 job_ha_fitness_check(j, r);
-        /* Another node has accepted this definition, so the fault is this node's, although the check does not see it.
-         */
-        if (failure == HA_OUTCOME_FAILED && !r->is_defined && !ha_fitness_get_obstacle(r))
-                (void) str_set(&r->unfit, why.text);
+        /* It is not the guest's fault if storaged has refused it, or libvirt a definition that another node accepts. */
+        if (failure == HA_OUTCOME_FAILED && (!r->is_defined || r->refusal < 0) && !ha_fitness_get_obstacle(r))
+                ha_fitness_note_failure(r, why.text);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
                 why.text);
         return answer(r, failure, &why);

@@ -45,8 +45,9 @@ typedef struct Resident {
         enum ha_reach reach;
         bool has_lost_storage; /* since its disks were last read */
 
-        char *unfit;           /* why it would not start here; or NULL */
-        uint64_t fit_due_usec; /* when that is checked again */
+        char *unfit;               /* why it would not start here; or NULL */
+        uint64_t unfit_until_usec; /* a start has shown that, whatever a check says */
+        uint64_t fit_due_usec;     /* when that is checked again */
 
         /* The answer to the last order. */
         uint64_t answered, ran_usec;

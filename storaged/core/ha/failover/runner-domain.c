@@ -13,6 +13,7 @@
 #include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
 #include "core/ha/store/identity.h"
+#include "core/storage/storage.h"
 #include "wire/json-rows.h"
 
 #define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
@@ -93,10 +94,10 @@ static int ping(Job *j, struct storaged_error *err)
 
 static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
-        const Core *c = job_get_core(j);
+        Core *c = job_get_core(j);
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *args = json_object_new_object();
-        json_object *shared = json_ensure(args, "shared", json_object_new_array);
+        json_object *inactive = json_ensure(args, "inactive", json_object_new_array);
         AUTO(freep) char *xml = NULL;
         int r = ping(j, err);
 
@@ -108,9 +109,13 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         if (!xml) /* its adoption waits for as long as libvirtd counts as silent */
                 return 0;
         r = json_add_string(args, "xml", xml);
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
-                if (c->config->storages[i]->is_shared && storage_config_get(c->config->storages[i], "path"))
-                        r = json_push_unique(shared, storage_config_get(c->config->storages[i], "path"));
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                /* The manager knows of these. */
+                if (s->is_shared && storage_config_get(s, "path") && storage_get_status(c, s)->state != STORAGE_ACTIVE)
+                        r = json_push_unique(inactive, storage_config_get(s, "path"));
+        }
         r = r < 0 ? error_oom(err) : job_domain_call(j, "fit", NULL, args, NULL, err);
         /* A file on a dead mount concerns only this guest. */
         if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)

@@ -297,14 +297,16 @@ static bool would_free_volumes(Job *j, const HaStore *s, int node)
 static HaNodeSet find_idle(Job *j, const HaStore *s)
 {
         const Core *c = job_get_core(j);
-        HaNodeSet idle = 0, owners = 0;
+        HaNodeSet idle = 0;
 
-        for (int i = 0; i < s->policy.n_resources; i++)
-                owners |= s->records[i].is_released ? 0 : ha_node_bit(s->records[i].owner);
-        for (int i = 0; i < s->policy.n_nodes; i++)
-                if (s->nodes[i].state == HA_NODE_UP && !(owners & ha_node_bit(i)) &&
-                    !roster_is_online(c, s->policy.nodes[i]) && !has_shared_group(c) && !would_free_volumes(j, s, i))
+        for (int i = 0; i < s->policy.n_nodes; i++) {
+                bool is_idle = s->nodes[i].state == HA_NODE_UP && !roster_is_online(c, s->policy.nodes[i]);
+
+                for (int k = 0; is_idle && k < s->policy.n_resources; k++)
+                        is_idle = !ha_waits_for_node(&s->records[k], &s->nodes[i], i);
+                if (is_idle && !has_shared_group(c) && !would_free_volumes(j, s, i))
                         idle |= ha_node_bit(i);
+        }
         return idle;
 }
 

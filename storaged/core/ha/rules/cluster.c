@@ -124,6 +124,15 @@ bool ha_node_is_guarded(const HaNodeRecord *n)
         return n->watchdog_s > 0 || n->is_on_standby;
 }
 
+bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node)
+{
+        const bool is_at_rest = r->state == HA_STATE_STOPPED || r->state == HA_STATE_ERROR;
+
+        if (r->is_released || r->owner == HA_NONE)
+                return false;
+        return !r->is_guarded || r->target == node || (r->owner == node && !(is_at_rest && n->is_on_standby));
+}
+
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
 {
         return n->state == HA_NODE_UP && f->is_member && f->is_answering && !f->is_fenced;

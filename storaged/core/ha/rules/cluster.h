@@ -268,6 +268,8 @@ enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
 bool ha_node_is_stopping(const HaNodeRecord *n);
 /* Whether time alone shows that no HA guest runs on the node once it is down. */
 bool ha_node_is_guarded(const HaNodeRecord *n);
+/* Whether the loss of that node would hold up the resource until it is fenced. */
+bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node);
 /* Whether the node is up, and can be given work. */
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f);
 /* The manager among the nodes that are `alive`, or HA_NONE. `claiming`: those that say that they are it. */

@@ -76,13 +76,21 @@ static void readmit(HaRound *round, int node)
         act(round, HA_ACTION_NODE_UP, node);
 }
 
+bool ha_node_is_out_on_standby(HaRound *round, int node)
+{
+        const HaNodeRecord *n = &round->d->nodes[node];
+
+        return n->state == HA_NODE_UP && n->is_on_standby && round->c->mode == HA_ARMED &&
+               is_out_long_enough(round, node);
+}
+
 /* If nobody waits for a lost node, its fence would only cost it a reboot. */
 static bool is_waited_for(const HaCluster *c, int node)
 {
         if (!c->node_facts[node].is_idle || c->node_facts[node].has_locks)
                 return true;
         for (const HaRecord *r = c->records; r < c->records + c->policy->n_resources; r++)
-                if (!r->is_released && r->owner != HA_NONE && (r->owner == node || r->target == node || !r->is_guarded))
+                if (ha_waits_for_node(r, &c->nodes[node], node))
                         return true;
         return false;
 }

@@ -24,6 +24,8 @@ void ha_record_forget_failures(HaRecord *r);
 
 /* Stage 1: marks a node down or up, and proves that its guests don't run. */
 void ha_judge_node(HaRound *round, int node);
+/* Whether it is lost without having been marked down. It runs no HA guest, and starts none before it has joined. */
+bool ha_node_is_out_on_standby(HaRound *round, int node);
 /* Whether the node could reboot without harm to the quorum, or to guests outside HA. */
 bool ha_node_can_be_spared(const HaRound *round, int node);
 /* Marks a member down on which disks are stuck, once the guests that still work have left it. */

@@ -302,7 +302,10 @@ void ha_steer(HaRound *round, int resource)
 
         if (r->is_released || request == HA_REQUEST_IGNORED)
                 return;
-        if (r->state == HA_STATE_RECOVERY) {
+        if (r->state == HA_STATE_RECOVERY ||
+            (r->state == HA_STATE_STOPPED && r->is_guarded && request != HA_REQUEST_DISABLED &&
+             ha_node_is_out_on_standby(round, r->owner))) {
+                r->wish = HA_NONE;
                 recover(round, resource, request);
                 return;
         }

@@ -4,6 +4,7 @@
 
 #include <libvirt/virterror.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 
@@ -161,6 +162,17 @@ static int check_cpu(virConnect *connection, const xmlNode *root, json_object *n
         return 0;
 }
 
+/* libvirt calls a network active even if the bridge that it stands for is missing. */
+static int check_bridge_of(virNetwork *network, struct storaged_error *err)
+{
+        AUTO(freep) char *bridge = virNetworkGetBridgeName(network);
+
+        if (bridge && if_nametoindex(bridge) == 0)
+                return error_set(err, -ENODEV, "there is no bridge '%s' for the network '%s': create it", bridge,
+                                 virNetworkGetName(network));
+        return 0;
+}
+
 static int check_networks(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
         for (xmlNode *i = xml_child(xml_child(root, "devices"), "interface"); i; i = xml_next(i->next, "interface")) {
@@ -173,6 +185,8 @@ static int check_networks(virConnect *connection, const xmlNode *root, struct st
 
                 if (name && (!network || virNetworkIsActive(network) != 1))
                         return error_set(err, -ENODEV, "libvirt has no active network '%s': create or start it", name);
+                if (network && check_bridge_of(network, err) < 0)
+                        return -ENODEV;
                 if (rules && !filter)
                         return error_set(err, -ENODEV, "libvirt has no network filter '%s': define it", rules);
                 if (!name && device && if_nametoindex(device) == 0)
@@ -257,31 +271,98 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
 
 /* --- a guest that would boot here */
 
-/* A device, or what a link leads to, may appear only when its volume is activated. */
-static int check_file(const char *top, const char *path, json_object *shared, struct storaged_error *err)
+/* What the files of a guest are looked for in. */
+typedef struct Host {
+        const char *top;
+        json_object *inactive; /* the directories of storages that are not mounted, or don't answer */
+        bool runs_guest;       /* so its ports are taken */
+} Host;
+
+/* What a link leads to may appear only when its volume is activated. The lookup does not hang on a dead mount. */
+static bool is_missing(const char *path)
 {
-        AUTO(freep) char *below = NULL;
+        AUTO(lookup_deinit) Lookup found = { 0 };
         struct stat st;
 
-        if (!path || path[0] != '/' || str_skip(path, "/dev/"))
-                return 0;
-        JSON_EACH (directory, shared)
-                if (str_skip(str_skip(path, json_object_get_string(directory)) ?: "", "/"))
-                        return 0;
-        if (str_printf(&below, "%s%s", top, path) < 0)
-                return -ENOMEM;
-        if (lstat(below, &st) == 0 || lstat(path, &st) == 0 || errno != ENOENT)
-                return 0;
-        return error_set(err, -ENOENT, "there is no file '%s': copy it there, or take it out of the guest", path);
+        return lookup_path(path, &found) == -ENOENT && lstat(path, &st) < 0;
 }
 
-/* People delete ISO images by hand. The lookup does not hang on a dead mount. */
-static bool is_lost_medium(const xmlNode *disk)
+static int check_file(const Host *h, const char *path, struct storaged_error *err)
 {
-        const char *path = xml_get(xml_child(disk, "source"), "file");
-        AUTO(lookup_deinit) Lookup found = { 0 };
+        AUTO(freep) char *below = NULL;
 
-        return path && str_eq(xml_get(disk, "device"), "cdrom") && lookup_path(path, &found) == -ENOENT;
+        if (!path || path[0] != '/')
+                return 0;
+        JSON_EACH (directory, h->inactive)
+                if (str_skip(str_skip(path, json_object_get_string(directory)) ?: "", "/"))
+                        return 0;
+        if (str_printf(&below, "%s%s", h->top, path) < 0)
+                return -ENOMEM;
+        if (!is_missing(path) || !is_missing(below))
+                return 0;
+        return error_set(err, -ENOENT, "there is no file '%s': mount or copy it there, or take it out of the guest",
+                         path);
+}
+
+/* For a file that QEMU creates. libvirt makes the folders below its own. */
+static int check_folder(const Host *h, const char *path, struct storaged_error *err)
+{
+        AUTO(freep) char *folder = NULL;
+
+        if (!path || path[0] != '/' || strstr(path, "/libvirt/"))
+                return 0;
+        return str_printf(&folder, "%.*s", (int) (strrchr(path, '/') - path), path) ?: check_file(h, folder, err);
+}
+
+/* A name is left to the start, since it may take long to resolve. */
+static int check_address(const Host *h, const char *address, const char *port, struct storaged_error *err)
+{
+        const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+        const bool is_fixed = !h->runs_guest && strtol(port ?: "0", NULL, 10) > 0;
+        AUTO(closep) int fd = -EBADF;
+        struct addrinfo *found;
+        int r = 0;
+
+        if (!address || getaddrinfo(address, is_fixed ? port : "0", &hints, &found) != 0)
+                return 0;
+        fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int) { 1 }, sizeof(int)) == 0 &&
+            bind(fd, found->ai_addr, found->ai_addrlen) < 0)
+                r = -errno;
+        freeaddrinfo(found);
+        if (r == -EADDRNOTAVAIL)
+                return error_set(err, r,
+                                 "it does not have the address %s: let the guest listen on 127.0.0.1 or 0.0.0.0",
+                                 address);
+        return r == -EADDRINUSE ? error_set(err, r, "port %s is taken: give the guest another, or autoport", port) : 0;
+}
+
+/* Whatever a device has of its host, apart from disks and networks. */
+static int check_device(const Host *h, const xmlNode *device, struct storaged_error *err)
+{
+        const char *type = xml_get(device, "type"), *port = xml_get(device, "port");
+        int r = check_folder(h, xml_get(xml_child(device, "log"), "file"), err)
+                        ?: check_address(h, xml_get(xml_child(xml_child(device, "source"), "local"), "address"), NULL,
+                                         err);
+
+        for (xmlNode *l = xml_child(device, "listen"); r >= 0 && l; l = xml_next(l->next, "listen"))
+                if (str_eq(xml_get(l, "type"), "address"))
+                        r = check_address(h, xml_get(l, "address") ?: "127.0.0.1",
+                                          str_eq(xml_get(device, "autoport"), "no") ? port : NULL, err);
+        for (xmlNode *s = xml_child(device, "source"); r >= 0 && s; s = xml_next(s->next, "source")) {
+                const bool is_server = str_eq(xml_get(s, "mode"), "bind") || str_eq(xml_get(s, "mode"), "server");
+
+                if (is_server || str_eq(type, "file"))
+                        r = check_folder(h, xml_get(s, "path"), err);
+                else if (str_eq(type, "dev") || str_eq(type, "unix") || str_eq(type, "vhostuser"))
+                        r = check_file(h, xml_get(s, "path"), err);
+                if (r >= 0 && is_server)
+                        r = check_address(h, xml_get(s, "host"), str_eq(type, "tcp") ? xml_get(s, "service") : NULL,
+                                          err);
+                if (r >= 0 && str_eq((const char *) device->name, "filesystem"))
+                        r = check_file(h, xml_get(s, "dir"), err);
+        }
+        return r;
 }
 
 /* libvirt lists a set in ascending order, and any processor of it will do. */
@@ -297,27 +378,49 @@ static int check_pins(const xmlNode *domain, struct storaged_error *err)
         return 0;
 }
 
-static int check_files(const char *top, xmlDoc *doc, json_object *shared, struct storaged_error *err)
+static int check_numa(const Host *h, const xmlNode *domain, struct storaged_error *err)
+{
+        for (xmlNode *m = xmlFirstElementChild(xml_child(domain, "numatune")); m; m = xmlNextElementSibling(m)) {
+                const long first = strtol(xml_get(m, "nodeset") ?: "0", NULL, 10);
+                char path[64];
+
+                (void) snprintf(path, sizeof(path), "/sys/devices/system/node/node%ld", first);
+                if (first > 0 && check_file(h, path, NULL) < 0)
+                        return error_set(err, -ENODEV, "there is no NUMA node %ld: change the guest's numatune", first);
+        }
+        return 0;
+}
+
+/* A volume's device appears only when it is activated. */
+static int check_files(const Host *h, xmlDoc *doc, struct storaged_error *err)
 {
         static const char *const names[] = { "loader", "kernel", "initrd", "dtb" };
-        const xmlNode *devices = xml_child(xmlDocGetRootElement(doc), "devices");
+        const xmlNode *domain = xmlDocGetRootElement(doc);
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
-                AUTO(freep) char *path = get_text(xml_child(xmlDocGetRootElement(doc), "os"), names[i]);
+                AUTO(freep) char *path = get_text(xml_child(domain, "os"), names[i]);
 
-                r = check_file(top, path, shared, err);
+                r = check_file(h, path, err);
         }
         DISK_EACH (disk, doc) {
                 const xmlNode *source = xml_child(disk, "source");
+                const char *path = xml_get(source, "file") ?: "";
 
-                if (r < 0 || str_eq(xml_get(source, "startupPolicy"), "optional"))
-                        continue;
-                r = check_file(top, xml_get(source, "file"), is_lost_medium(disk) ? NULL : shared, err);
+                if (r >= 0 && !str_skip(path, "/dev/") && !str_eq(xml_get(source, "startupPolicy"), "optional"))
+                        r = check_file(h, path, err);
         }
-        for (xmlNode *f = xml_child(devices, "filesystem"); r >= 0 && f; f = xml_next(f->next, "filesystem"))
-                r = check_file(top, xml_get(xml_child(f, "source"), "dir"), shared, err);
+        for (xmlNode *d = xmlFirstElementChild(xml_child(domain, "devices")); r >= 0 && d; d = xmlNextElementSibling(d))
+                r = check_device(h, d, err);
         return r;
+}
+
+static bool is_active(virConnect *connection, const xmlNode *domain)
+{
+        AUTO(freep) char *uuid = get_text(domain, "uuid");
+        AUTO(virDomainFreep) virDomain *here = virDomainLookupByUUIDString(connection, uuid);
+
+        return here && virDomainIsActive(here) != 0;
 }
 
 int fit_check_definition(virConnect *connection, const char *root, json_object *args, struct storaged_error *err)
@@ -326,6 +429,7 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
         xmlNode *domain = r < 0 ? NULL : xmlDocGetRootElement(doc), *cpu = xml_child(domain, "cpu");
         AUTO(freep) char *kib = get_text(domain, "memory");
+        const Host h = { root, json_get(args, "inactive"), domain && is_active(connection, domain) };
 
         /* The other modes adapt to the host at a boot. */
         if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
@@ -337,5 +441,5 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
                 r = check_uuid(connection, domain, err);
         if (r >= 0)
                 r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
-        return r < 0 ? r : check_pins(domain, err) ?: check_files(root, doc, json_get(args, "shared"), err);
+        return r < 0 ? r : check_pins(domain, err) ?: check_numa(&h, domain, err) ?: check_files(&h, doc, err);
 }

@@ -12,5 +12,5 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
 /* Adds those two to `o`, if libvirt tells them. */
 int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err);
-/* Whether args["xml"] would boot here. It does not touch the directories in args["shared"], which may hang. */
+/* Whether args["xml"] would boot here. It does not touch the directories in args["inactive"]. */
 int fit_check_definition(virConnect *connection, const char *root, json_object *args, struct storaged_error *err);

@@ -57,10 +57,25 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
         return 0;
 }
 
+/* The lock of QEMU, virtlockd or sanlock. libvirt passes on only the text of an error in QEMU's process. */
+static bool is_disk_locked(void)
+{
+        static const char *const phrases[] = { "Is another process using the image", "Failed to get \"",
+                                               "Failed to get shared \"", "Failed to lock byte", "resource busy" };
+
+        for (size_t i = 0; i < ELEMENTSOF(phrases); i++)
+                if (strstr(virGetLastErrorMessage(), phrases[i]))
+                        return true;
+        return virGetLastErrorCode() == VIR_ERR_RESOURCE_BUSY;
+}
+
+/* -ENOLCK: a disk is locked, as it is for some time after the death of its node. */
 static int start(virDomain *domain, struct storaged_error *err)
 {
         int r = virDomainCreate(domain) < 0 ? domain_fail("start it", err) : 0;
 
+        if (r < 0 && is_disk_locked())
+                r = err->code = -ENOLCK;
         return r < 0 && virDomainIsActive(domain) != 1 ? r : 0;
 }
 
