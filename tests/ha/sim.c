@@ -355,6 +355,16 @@ static uint64_t cut_power(World *w, int node)
         return w->detect_usec + SECONDS(w->watchdog_s + HA_PROOF_MARGIN_S);
 }
 
+static uint64_t hang_in_reboot(World *w, int node)
+{
+        w->shutdown_policy = HA_POLICY_CONDITIONAL;
+        world_shut_down(w, node, true);
+        while (w->nodes[node].record.shutdown == HA_SHUTDOWN_NONE && !w->broken)
+                world_tick(w);
+        w->nodes[node].reboots = false;
+        return SECONDS(HA_REBOOT_S);
+}
+
 static uint64_t crash_while_starts_hang(World *w, int node)
 {
         VEC_EACH (g, &w->guests)
@@ -395,7 +405,8 @@ static uint64_t lose_all_others(World *w, int node)
 static void check_liveness(Sim *s)
 {
         static uint64_t (*const faults[])(World *w, int node) = { cut_power, crash_while_starts_hang,
-                                                                  split_with_full_disk, lose_all_others };
+                                                                  split_with_full_disk, lose_all_others,
+                                                                  hang_in_reboot };
         World *w = s->w;
         int node = roll(s, w->n_nodes);
         unsigned watched = 0;

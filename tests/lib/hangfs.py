@@ -13,7 +13,8 @@ import struct
 import threading
 
 LOOKUP, FORGET, GETATTR, STATFS, INIT, OPENDIR, READDIR, RELEASEDIR = 1, 2, 3, 17, 26, 27, 28, 29
-READLINK, OPEN, FLUSH, INTERRUPT, BATCH_FORGET = 5, 14, 25, 36, 42
+READLINK, OPEN, READ, FLUSH, INTERRUPT, BATCH_FORGET = 5, 14, 15, 25, 36, 42
+FOPEN_DIRECT_IO = 1
 MNT_DETACH = 2
 REPLIES = {
     INIT: struct.pack("IIIIHHI", 7, 22, 0, 0, 0, 0, 4096),
@@ -109,10 +110,16 @@ class CaselessFs(HangFs):
 
 
 class FileFs(CaselessFs):
-    """Its file can be opened."""
+    """Its file can be opened and read, but not through the first `n_stale` descriptors."""
+    n_opened = n_stale = 0
 
     def answer(self, op: int, node: int, data: bytes) -> tuple[int, bytes]:
-        return {OPEN: (0, bytes(16)), FLUSH: (errno.ENOSYS, b"")}.get(op) or super().answer(op, node, data)
+        if op == OPEN:
+            self.n_opened += 1
+            return 0, struct.pack("QI4x", self.n_opened, FOPEN_DIRECT_IO)
+        if op == READ:
+            return errno.EIO if struct.unpack_from("Q", data)[0] <= self.n_stale else 0, b""
+        return (errno.ENOSYS, b"") if op == FLUSH else super().answer(op, node, data)
 
 
 class LinkFs(HangFs):

@@ -257,29 +257,29 @@ int overlays_judge(const Need *disk, const KnownLayers *known, json_object *foun
         const char *overlay = json_get_string(found, "overlay");
 
         if (copy)
-                return error_set(err, -ESTALE,
+                return error_set(err, -ENOTUNIQ,
                                  "%s may have its last writes: if disk %s has pivoted to it, give the guest that image "
                                  "with `virsh edit` on node '%s'; otherwise %s",
                                  copy, disk->slot, node, known->override);
         if (json_get_bool(found, "newer-base", false))
-                return error_set(err, -ESTALE,
+                return error_set(err, -ENOTUNIQ,
                                  "the base of %s may have its last writes: if a blockcommit has ended, give the guest "
                                  "that base with `virsh edit` on node '%s'; otherwise touch the overlay",
                                  disk->path, node);
         if (overlay && !json_get_bool(found, "certain", false))
-                return error_set(err, -ESTALE,
+                return error_set(err, -ENOTUNIQ,
                                  "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
                                  "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
                                  overlay, disk->slot, node);
         if (is_until_end(known, MAX(known->published_s, json_get_uint(found, "written", 0))))
                 return 0;
         if (json_get(found, "unsearched"))
-                return error_set(err, -ESTALE,
+                return error_set(err, -EIO,
                                  "its node was silent, and an image in %s, which can't be searched, may have its last "
                                  "writes: repair that storage; or if disk %s has had no snapshot or copy, %s",
                                  json_get_string(found, "unsearched"), disk->slot, known->override);
         if (json_get_bool(found, "timeless-base", false))
-                return error_set(err, -ESTALE,
+                return error_set(err, -ENOTUNIQ,
                                  "its node was silent, and the base of %s may have its last writes: if a blockcommit "
                                  "has ended, give the guest that base with `virsh edit` on node '%s'; otherwise %s",
                                  disk->path, node, known->override);

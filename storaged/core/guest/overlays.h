@@ -21,9 +21,9 @@ typedef struct KnownLayers {
 } KnownLayers;
 
 /*
- * Pure. -ESTALE unless the disk, or found["overlay"], has the newest data. `found`: see helpers/guest/layers.h. Nothing
+ * Pure. Fails unless the disk, or found["overlay"], has the newest data. `found`: see helpers/guest/layers.h. Nothing
  * newer may have been found. And the guest's node was publishing until it was lost, or the disk was being written until
- * then, or the search was complete.
+ * then, or the search was complete. -ENOTUNIQ: only an administrator can tell.
  */
 int overlays_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
                    struct storaged_error *err);

@@ -23,6 +23,8 @@
 #include "wire/traits.h"
 #include "wire/volname.h"
 
+#define SNAPSHOTS_PER_FILE_BYTES (2u << 20) /* half a record */
+
 void portable_deinit(Portable *p)
 {
         domain_deinit(&p->domain);
@@ -236,10 +238,20 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        JSON_EACH (xml, json_get(all, "snapshots"))
+        JSON_EACH (xml, json_get(all, "snapshots")) {
+                const bool is_last = xml_i + 1 == json_count_rows(json_get(all, "snapshots"));
+                char suffix[32];
+
                 strbuf_adds(&snapshots, json_object_get_string(xml));
-        if (snapshots.len > 0) /* they may exceed a record, which must not keep a stale definition here */
-                (void) definition_set_aside(c, id, "snapshots", snapshots.data, NULL);
+                if (!is_last && snapshots.len < SNAPSHOTS_PER_FILE_BYTES)
+                        continue;
+                (void) snprintf(suffix, sizeof(suffix), is_last ? "snapshots" : "snapshots-%zu", xml_i);
+                r = strbuf_error(&snapshots) < 0 ? error_oom(err)
+                                                 : definition_set_aside(c, id, suffix, snapshots.data, err);
+                if (r < 0)
+                        return r;
+                strbuf_deinit(&snapshots);
+        }
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 

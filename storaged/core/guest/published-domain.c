@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?}: see history.h and
- * firmware.h in helpers/guest/libvirt.
+ * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?}: see
+ * history.h and firmware.h in helpers/guest/libvirt.
  */
 #include "core/guest/published-domain.h"
 
@@ -33,6 +33,8 @@ static size_t get_size(json_object *record)
 
 static void drop_history(json_object *record)
 {
+        if (json_get(record, "snapshots") || json_get(record, "checkpoints"))
+                (void) json_add_bool01(record, "lacks-history", true);
         for (const char *const *key = history; *key; key++)
                 json_object_object_del(record, *key);
 }
@@ -55,7 +57,8 @@ static int read_domain(Job *j, const char *name, json_object **ret_domain, json_
                 return r;
         *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
         if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
-            json_copy_members(*ret_record, *ret_domain, history) < 0)
+            json_copy_members(*ret_record, *ret_domain, history) < 0 ||
+            json_add_string(*ret_record, "snapshots", json_get_string(*ret_domain, "packed")) < 0)
                 return error_oom(err);
         make_fit(*ret_record);
         return 0;
@@ -219,6 +222,17 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         drop_history(record);
         (void) write_if_changed(j, uuid, record, old, err); /* else see note_outdated() */
         return 0;
+}
+
+bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
+{
+        const Core *c = job_get_core(j);
+        AUTO_JSON *record = NULL;
+
+        if (domain_look_history(c, "snapshot", name).inode != 0 ||
+            domain_look_history(c, "checkpoint", name).inode != 0)
+                (void) job_record_read(j, RECORD_DOMAIN, uuid, &record, &(struct storaged_error) STORAGED_ERROR_INIT);
+        return json_get_bool(record, "lacks-history", false);
 }
 
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)

@@ -13,6 +13,8 @@ void publish_domains_end(Core *c);
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
 /* Fails if the cluster could not keep the UEFI variables and TPM state of this definition. */
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err);
+/* Whether the cluster's copy had no room for its snapshots and checkpoints. */
+bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
 /* After job_domain_publish(): adds the UEFI variables and the TPM state that it has on this node, and appends their
  * paths. */
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);

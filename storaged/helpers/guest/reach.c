@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdalign.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "base/clock.h"
@@ -15,14 +16,39 @@
 #define PATIENCE_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (10 * USEC_PER_MSEC)
 #define COMMAND_LINE_MAX (1u << 20)
+#define FOLIO_MAX (2 << 20)
 #define EXIT_LOST 3
 
-/* 0 or -errno. The mode of a link in /proc/PID/fd is that of the descriptor. */
-static int read_disk(const char *link)
+/* Other errors, such as those of root_squash, say nothing about the guest. */
+static bool is_loss(int code)
+{
+        return code == -EIO || code == -ESTALE || code == -ENOTCONN || code == -ENXIO || code == -ENOLINK ||
+               code == -ETIMEDOUT || code == -EHOSTDOWN || code == -ESHUTDOWN;
+}
+
+static int read_block(int fd)
 {
         alignas(4096) static char block[4096];
+
+        return fd < 0 || pread(fd, block, sizeof(block), 0) < 0 ? -errno : 0;
+}
+
+/* If an NFSv4 server has dropped the guest's lock, only its own descriptor fails, and that for good. */
+static int read_as_guest(pid_t guest, int number)
+{
+        AUTO(closep) int process = (int) syscall(SYS_pidfd_open, guest, 0);
+        AUTO(closep) int fd = (int) syscall(SYS_pidfd_getfd, process, number, 0);
+
+        (void) posix_fadvise(fd, 0, FOLIO_MAX, POSIX_FADV_DONTNEED);
+        return read_block(fd);
+}
+
+/* 0 or -errno. The mode of a link in /proc/PID/fd is that of the descriptor. */
+static int read_disk(pid_t guest, const char *link, int number)
+{
         AUTO(closep) int fd = -EBADF;
         struct stat st;
+        int r;
 
         if (lstat(link, &st) < 0 || (st.st_mode & 0600) != 0600)
                 return 0;
@@ -31,14 +57,8 @@ static int read_disk(const char *link)
         if (!S_ISREG(st.st_mode) && !S_ISBLK(st.st_mode))
                 return 0;
         fd = open(link, O_RDONLY | O_DIRECT | O_CLOEXEC);
-        return fd < 0 || read(fd, block, sizeof(block)) < 0 ? -errno : 0;
-}
-
-/* Other errors, such as those of root_squash, say nothing about the guest. */
-static bool is_loss(int code)
-{
-        return code == -EIO || code == -ESTALE || code == -ENOTCONN || code == -ENXIO || code == -ENOLINK ||
-               code == -ETIMEDOUT || code == -EHOSTDOWN || code == -ESHUTDOWN;
+        r = read_block(fd);
+        return is_loss(r) || !S_ISREG(st.st_mode) ? r : read_as_guest(guest, number);
 }
 
 static int run_reader(pid_t guest)
@@ -53,7 +73,7 @@ static int run_reader(pid_t guest)
         (void) fs_list_dir(path, &names); /* it may have ended */
         for (size_t i = 0; i < names.n; i++) {
                 (void) snprintf(path, sizeof(path), "/proc/%d/fd/%s", guest, names.items[i]);
-                has_lost |= is_loss(read_disk(path));
+                has_lost |= is_loss(read_disk(guest, path, (int) strtol(names.items[i], NULL, 10)));
         }
         return has_lost ? EXIT_LOST : 0;
 }

@@ -583,6 +583,12 @@ class LostStorage(Case):
         self.wait_restarted()
         self.assertEqual((self.n3.pid_of("db"), self.resets), (pid, []))
 
+    def test_a_guest_whose_open_file_stays_dead_is_restarted_after_the_storage_has_returned(self):
+        self.fs.n_stale, self.fs.error = self.fs.n_opened, errno.EIO  # as when an NFSv4 server has dropped its lock
+        self.wait(lambda: "has lost its disks on node 'n3'" in self.ha("status"), "it is noticed")
+        self.fs.error = 0
+        self.wait_restarted()
+
     def test_a_node_on_which_a_disk_hangs_reboots_when_no_other_guest_needs_it(self):
         self.ha("remove", "unit:db")
         self.fs.hang()

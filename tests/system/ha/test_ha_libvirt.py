@@ -332,6 +332,22 @@ class Libvirt(LibvirtCase):
         self.n3.virsh("undefine", "web", "--snapshots-metadata")
         self.wait(lambda: not record.exists(), "the copy goes with the definition")
 
+    def test_large_snapshots_follow_the_guest_and_too_large_ones_keep_it_on_its_node(self):
+        def snapshot(n, name, text):
+            Path(self.tmp, "snapshot.xml").write_text(f"<domainsnapshot><name>{name}</name><description>{text}</description></domainsnapshot>")
+            n.virsh("snapshot-create", "web", Path(self.tmp, "snapshot.xml"))
+        self.use_qcow2()
+        for day in range(5):
+            snapshot(self.n1, f"day{day}", "its devices " * 40000)
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.ha("relocate", "vm:web", "n2", check=False).rc == 0, "it is adopted")
+        self.wait(lambda: not self.n1.has("web") and self.n2.virsh("snapshot-list", "web", check=False).out.count("day") == 5, "all have moved")
+        self.assertEqual(sum(file.read_text().count("<name>day") for file in Path(self.n1.root, "var/lib/storaged/ha-definitions").iterdir()), 9)
+        snapshot(self.n2, "noise", os.urandom(900 << 10).hex())
+        self.wait(lambda: "without its snapshots" in str(self.n2.d.get("/nodes/n2/problems")), "the overflow is reported")
+        self.ha("relocate", "vm:web", "n3")
+        self.wait(lambda: "would lose its snapshots and checkpoints, for" in self.n2.d.log, "n2 keeps it")
+
     def test_a_stranded_guest_starts_once_its_disk_is_free(self):
         def stranded():
             return [(g["id"], g["node"]) for g in self.n2.d.get("/cluster/guests/stranded")]
@@ -484,7 +500,7 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("suspend", "web")
         self.addCleanup(self.dead.resume)
         self.dead.hang()
-        self.wait(lambda: "does not answer" in self.ha("status").out and time.time() > os.path.getmtime(self.disk) + 15, "n1 is silent")
+        self.wait(lambda: "does not answer" in self.n2.d.pvesm("ha", "status").out and time.time() > os.path.getmtime(self.disk) + 15, "n1 is silent")
         self.cut_silent_n1()
         self.wait_held_back("which can't be searched")
         self.dead.resume()
@@ -854,6 +870,25 @@ class Libvirt(LibvirtCase):
             self.write_ha("resources.cfg", "vm: web\n")
             self.wait_runs("web", new)
             self.assertIn(disk, Path(new.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text())
+
+    def test_a_guest_that_was_migrated_by_hand_is_guarded_again(self):
+        self.add()
+        del self.guests["web"]  # the target's QEMU runs beside the source's
+        self.ha("crm-command", "disarm-ha", "ignore")
+        self.wait(lambda: self.record("web").get("released"), "it is released")
+        self.n1.virsh("migrate", "--live", "--unsafe", "web", self.n2.libvirtd.uri, f"tcp://{self.n2.ip}")
+        self.ha("crm-command", "arm-ha")
+        self.wait(lambda: self.record("web").get("guarded"), "it is guarded")
+        self.wait_only_on(self.n2)
+
+    def test_a_start_that_keeps_waiting_goes_to_another_node(self):
+        self.n2.d.stop()
+        self.n2.start(env={"STORAGED_FAULTS": "lease.before-write=error:5"})
+        self.add()
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.results(self.n2, "hastart"), "n2 can't take the disk over")
+        self.wait_runs("web", self.n3)
 
     def test_a_guest_that_is_recovered_by_hand_is_released(self):
         self.add()

@@ -109,6 +109,20 @@ static void memory_never_keeps_a_guest_from_its_own_node(void **state)
         assert_true(f->records[LAST].state == HA_STATE_STARTED && f->records[LAST].owner == LAST);
 }
 
+static void a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_it(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+
+        (void) state;
+        f->facts[LAST].memory = 1001;
+        f->facts[LAST].reach = HA_REACH_FAILS;
+        f->facts[LAST].cut_off_usec = T0;
+        decide(f, T0 + (HA_CUT_OFF_S - 1) * S);
+        assert_int_equal(f->records[LAST].state, HA_STATE_STARTED);
+        decide(f, T0 + HA_CUT_OFF_S * S);
+        assert_true(f->records[LAST].state == HA_STATE_REQUEST_STOP && f->records[LAST].owner == LAST);
+}
+
 static void a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one(void **state)
 {
         AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
@@ -484,6 +498,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(migrations_take_turns),
+                cmocka_unit_test(a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_it),
                 cmocka_unit_test(the_first_loss_is_remembered_until_the_guest_runs_again),
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),
                 cmocka_unit_test(a_cluster_at_rest_is_not_written_to),

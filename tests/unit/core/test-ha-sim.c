@@ -45,7 +45,7 @@ static void each_mutant_fails_a_seed_that_the_real_code_passes(void **state)
 {
         /* Few seeds catch these, so the search begins at one that did. */
         static const uint64_t hints[MUTANT_MAX] = {
-                [MUTANT_NO_NUMBER] = 1609, [MUTANT_TIMERS_FIRST] = 403, [MUTANT_ALL_FIT] = 1992
+                [MUTANT_NO_NUMBER] = 1609, [MUTANT_TIMERS_FIRST] = 403, [MUTANT_ALL_FIT] = 2488
         };
 
         (void) state;

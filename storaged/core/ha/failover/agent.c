@@ -125,6 +125,8 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
                 r->is_stale = r->has_new_config = true;
         }
         r->is_owner = record->owner == s->self;
+        if (!r->is_owner || r->pid > 0 || section->request != HA_REQUEST_STARTED)
+                r->blocked_usec = 0;
         r->is_stale |= r->is_managed != is_managed;
         r->is_managed = is_managed;
         r->is_wanted = section->request == HA_REQUEST_STARTED;

@@ -191,7 +191,7 @@ int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_
                 const char *volname;
 
                 if (volid_split(volumes->items[i], storage, &volname, NULL) >= 0 && is_locked(j, storage, volname))
-                        return error_set(err, -EBUSY, "volume '%s' still has the image lock of another QEMU",
+                        return error_set(err, -ENOLCK, "volume '%s' still has the image lock of another QEMU",
                                          volumes->items[i]);
         }
         return job_check_stop(j, err);

@@ -15,7 +15,7 @@ enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence);
 
 /* Gets the volumes that other nodes hold, and lists those that it has activated. After an error, the start waits. */
 int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err);
-/* Fails while QEMU's lock is on an image: an NFS server may keep that of a dead node for minutes. */
+/* -ENOLCK while QEMU's lock is on an image: an NFS server may keep that of a dead node for minutes. */
 int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err);
 int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err);
 /* Deactivates those that this node holds. */

@@ -32,6 +32,8 @@ void ha_fitness_doubt(Resident *r)
 
 void ha_fitness_note_failure(Resident *r, const char *why)
 {
+        if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has seen it */
+                return;
         (void) str_set(&r->unfit, why);
         r->fit_due_usec = r->unfit_until_usec = now_usec() + UNFIT_USEC;
         duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);

@@ -136,6 +136,11 @@ static void check_copies(Problems *list, const char *id)
         else if (r && r->is_owner && r->firmware_error)
                 problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
                             r->firmware_error);
+        else if (r && r->is_owner && r->is_managed && r->lacks_history)
+                problem_add(list, &p,
+                            "%s would fail over without its snapshots and checkpoints, for which the cluster directory "
+                            "has no room: delete some",
+                            id);
 }
 
 /* Its definition asks libvirt to keep it like that for an inspection, so it is not restarted. */

@@ -30,6 +30,7 @@
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
 #define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
+#define BLOCKED_USEC (30 * USEC_PER_SEC) /* then another node gets its turn */
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
 
 Resident *resident_find(const Core *c, const char *id)
@@ -397,6 +398,7 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
         r->synced = before;
         r->profiled = live;
         r->has_new_config = false;
+        r->lacks_history = resident_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->uuid.text);
         n = save_firmware(j, r, err);
         return r->record.is_guarded || n == -EFBIG || n == -ENOSPC ? job_check_stop(j, err) : n;
 }
@@ -412,6 +414,16 @@ static int clean_up(Job *j, Resident *r, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
+/* A guest that can't run here leaves all the same. */
+static int check_history(const Resident *r, struct storaged_error *err)
+{
+        if (r->lacks_history && (r->record.is_commanded || r->record.is_evacuating) && r->reach == HA_REACH_OK)
+                return error_set(err, -EFBIG,
+                                 "it would lose its snapshots and checkpoints, for which the cluster directory has no "
+                                 "room: delete some");
+        return 0;
+}
+
 /* The next node must get the last state of the guest, which may have changed while it shut down. */
 static int hand_over(Job *j, Resident *r, struct storaged_error *err)
 {
@@ -419,7 +431,7 @@ static int hand_over(Job *j, Resident *r, struct storaged_error *err)
                 return 0;
         if (domain_has_managed_save(r->core, r->guest.name))
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
-        return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err);
+        return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err) ?: check_history(r, err);
 }
 
 static int answer_stopped(Job *j, Resident *r)
@@ -480,6 +492,13 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         return HA_OUTCOME_FAILED; /* unless it has a process */
 }
 
+/* A disk's lock holds up every node alike, and so does an image that may be newer. */
+static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
+{
+        r->blocked_usec = why->code == -ENOLCK || why->code == -ENOTUNIQ ? 0 : r->blocked_usec ?: now_usec();
+        return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
+}
+
 static int start(Job *j, Resident *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -495,7 +514,7 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
         if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
                 job_ha_fitness_check(j, r);
         /* It is not the guest's fault if storaged has refused it, or libvirt a definition that another node accepts. */
-        if (failure == HA_OUTCOME_FAILED && (!r->is_defined || r->refusal < 0) && !ha_fitness_get_obstacle(r))
+        if (failure == HA_OUTCOME_FAILED ? !r->is_defined || r->refusal < 0 : has_waited_too_long(r, &why))
                 ha_fitness_note_failure(r, why.text);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
                 why.text);
@@ -575,7 +594,8 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
 
         if (r->reach != HA_REACH_OK) /* it could not shut down */
                 timeout_s = 0;
-        else if (r->record.state == HA_STATE_RELOCATE && has_changed(r) && synchronize(j, r, &why) < 0)
+        else if (r->record.state == HA_STATE_RELOCATE &&
+                 ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0))
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
         n = end_copy(j, r, timeout_s, err);
         if (r->core->ha_agent->is_stopping && r->is_owner)

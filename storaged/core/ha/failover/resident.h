@@ -33,6 +33,7 @@ typedef struct Resident {
         uint64_t sync_usec;        /* when a synchronization last ended */
         uint64_t sync_retry_usec;  /* when one that has failed is repeated */
         char *sync_error;          /* why it has */
+        bool lacks_history;        /* the cluster's copy, which has no room for its snapshots and checkpoints */
         FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
 
         StrList firmware;             /* the files with its UEFI variables and TPM state */
@@ -55,13 +56,14 @@ typedef struct Resident {
         char *error;
 
         bool is_busy;
-        enum ha_step step;    /* of its job; HA_STEP_WAIT: it only looks */
-        uint64_t begun_usec;  /* likewise */
-        int refusal;          /* with which storaged itself has refused the start under way; or 0 */
-        uint64_t retry_usec;  /* its job has failed, and no other begins before this */
-        uint64_t orphan_usec; /* since when an unfinished migration has had no process here */
-        uint64_t moved_usec;  /* when a migration took it away, until libvirt here has removed it */
-        char *logged;         /* the last warning */
+        enum ha_step step;     /* of its job; HA_STEP_WAIT: it only looks */
+        uint64_t begun_usec;   /* likewise */
+        int refusal;           /* with which storaged itself has refused the start under way; or 0 */
+        uint64_t blocked_usec; /* since when its starts have had to wait for something that another node may have */
+        uint64_t retry_usec;   /* its job has failed, and no other begins before this */
+        uint64_t orphan_usec;  /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;   /* when a migration took it away, until libvirt here has removed it */
+        char *logged;          /* the last warning */
 } Resident;
 
 typedef struct HaAgent {

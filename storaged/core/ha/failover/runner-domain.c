@@ -138,9 +138,19 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
         return r;
 }
 
+/* `virsh migrate` leaves a guest transient. The cluster's copy may be outdated, since HA was not watching. */
+static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+
+        if (ha_domain_look(job_get_core(j), g->name).inode != 0)
+                return 0;
+        return job_domain_read(j, g->name, &d, err) ?: job_domain_define(j, d.xml, err);
+}
+
 static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
 {
-        int r = is_guarded ? 0 : job_domain_inherit(j, g->name, err);
+        int r = is_guarded ? 0 : make_persistent(j, g, err) ?: job_domain_inherit(j, g->name, err);
 
         if (r >= 0)
                 r = job_definition_sync(j, g->id, g->name, !is_guarded, err);

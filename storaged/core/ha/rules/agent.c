@@ -8,7 +8,7 @@ enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdo
                 (void) snprintf(n->boot_id, sizeof(n->boot_id), "%s", boot_id);
                 n->boots++;
                 n->shutdown = HA_SHUTDOWN_NONE;
-                n->is_evacuated = false;
+                n->is_evacuated = n->is_freeze_brief = false;
                 if (n->state == HA_NODE_DOWN)
                         n->proof = HA_PROOF_REBOOT;
                 else
@@ -42,6 +42,7 @@ void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, boo
                 n->shutdown = HA_SHUTDOWN_FREEZE;
         else
                 n->shutdown = HA_SHUTDOWN_FAILOVER;
+        n->is_freeze_brief = policy == HA_POLICY_CONDITIONAL && is_reboot;
         n->number++;
 }
 
@@ -122,7 +123,8 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
         if (r->owner != self)
                 return r->is_guarded && (local->copy != HA_COPY_NONE || local->is_defined) ? HA_STEP_EVICT
                                                                                            : HA_STEP_WAIT;
-        if (local->answered == r->order || (!r->is_guarded && (!local->is_defined || n->is_on_standby)))
+        if (local->answered == r->order ||
+            (!r->is_guarded && ((!local->is_defined && local->copy != HA_COPY_RUNNING) || n->is_on_standby)))
                 return HA_STEP_WAIT;
         return next_as_owner(r, n, local->copy == HA_COPY_RUNNING);
 }

@@ -101,10 +101,12 @@ static const char *get_subject(const HaCluster *c, int resource, HaStatus s)
 const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size)
 {
         int n = snprintf(buf, size, texts[status.reason], get_subject(c, resource, status));
-        bool lacks_proof = status.reason == HA_REASON_NO_WATCHDOG || status.reason == HA_REASON_UNGUARDED ||
-                           status.reason == HA_REASON_MAY_WRITE;
+        bool may_confirm =
+                status.reason == HA_REASON_NO_WATCHDOG || status.reason == HA_REASON_UNGUARDED ||
+                status.reason == HA_REASON_MAY_WRITE ||
+                (status.reason == HA_REASON_NODE_SHUT_DOWN && c->nodes[status.subject].state == HA_NODE_LEFT);
 
-        if (lacks_proof && (size_t) n < size)
+        if (may_confirm && (size_t) n < size)
                 (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
         return buf;
 }

@@ -57,6 +57,7 @@ typedef struct HaNodeRecord {
                               */
         bool is_in_maintenance;
         enum ha_shutdown shutdown;
+        bool is_freeze_brief;                  /* HA_SHUTDOWN_FREEZE: the guests wait for HA_REBOOT_S only */
         bool is_evacuated;                     /* HA_SHUTDOWN_MIGRATE: what can be moved has been */
         enum ha_proof proof;                   /* while it is down: that its guests do not run */
         uint64_t fences;                       /* counts them, and so identifies the current one */

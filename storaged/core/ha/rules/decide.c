@@ -184,7 +184,8 @@ static HaStatus explain(const HaRound *round, int i)
         if (r->state == HA_STATE_STOPPED && c->policy->resources[i].section->request != HA_REQUEST_STARTED)
                 return (HaStatus) { HA_REASON_NONE };
         if (n->state == HA_NODE_LEFT || ha_node_is_stopping(n))
-                return (HaStatus) { HA_REASON_NODE_SHUT_DOWN, r->owner };
+                return (HaStatus) { HA_REASON_NODE_SHUT_DOWN, r->owner,
+                                    n->state == HA_NODE_LEFT ? ha_node_get_return(c, r->owner) : 0 };
         if (!c->node_facts[r->owner].is_member)
                 return (HaStatus) { HA_REASON_NODE_LOST, r->owner, ha_node_get_deadline(c, n, r->owner) };
         if (!(round->placer.online & ha_node_bit(r->owner)))

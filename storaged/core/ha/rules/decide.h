@@ -14,6 +14,7 @@
 #define HA_COLD_START_S 60u  /* for the other nodes to boot */
 #define HA_START_ORDER_S 30u /* so long may a start hold up the guests after it */
 #define HA_CUT_OFF_S 90u     /* for lost disks to return: longer than multipath queues, or a status is old */
+#define HA_REBOOT_S 600u     /* for a node to return from a reboot */
 #define HA_STABLE_S 60u      /* an earlier end is a failed start */
 
 enum ha_action_kind {

@@ -199,15 +199,22 @@ static void take_report(const Case *k)
 
 /* --- requests */
 
+/* Whether it stays with an owner that has shut down. */
+static bool awaits_owner(const Case *k)
+{
+        const HaNodeRecord *n = &k->round->d->nodes[k->record->owner];
+
+        return n->state == HA_NODE_LEFT && n->shutdown == HA_SHUTDOWN_FREEZE &&
+               (!n->is_freeze_brief || !ha_round_is_due(k->round, ha_node_get_return(k->round->c, k->record->owner)));
+}
+
 static void take_request(const Case *k)
 {
         HaRecord *r = k->record;
-        const HaNodeRecord *owner = &k->round->d->nodes[r->owner];
-        bool is_awaited = owner->state == HA_NODE_LEFT && owner->shutdown == HA_SHUTDOWN_FREEZE;
 
         if (k->round->c->mode != HA_ARMED)
                 return;
-        if (r->state == HA_STATE_FREEZE && !is_awaited)
+        if (r->state == HA_STATE_FREEZE && !awaits_owner(k))
                 enter(k, HA_STATE_STOPPED);
         if (r->state == HA_STATE_ERROR && k->request == HA_REQUEST_DISABLED) {
                 ha_record_forget_failures(r);
@@ -342,7 +349,7 @@ static void take_owner_left(const Case *k)
                 enter(k, HA_STATE_STOPPED);
         if (r->state != HA_STATE_STOPPED || c->mode != HA_ARMED)
                 return;
-        if (n->shutdown == HA_SHUTDOWN_FREEZE) {
+        if (awaits_owner(k)) {
                 enter(k, HA_STATE_FREEZE);
                 return;
         }

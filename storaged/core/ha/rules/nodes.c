@@ -25,6 +25,11 @@ uint64_t ha_node_get_grace(const HaCluster *c, int node)
         return c->cold_start_usec + HA_COLD_START_S * USEC_PER_SEC;
 }
 
+uint64_t ha_node_get_return(const HaCluster *c, int node)
+{
+        return c->nodes[node].is_freeze_brief ? c->node_facts[node].record_usec + HA_REBOOT_S * USEC_PER_SEC : 0;
+}
+
 uint64_t ha_node_get_deadline(const HaCluster *c, const HaNodeRecord *n, int node)
 {
         uint64_t since = later(later(c->node_facts[node].lost_usec, c->manager_usec), ha_node_get_grace(c, node));

@@ -32,6 +32,8 @@ bool ha_node_can_be_spared(const HaRound *round, int node);
 void ha_give_up_node(HaRound *round, int node);
 /* Until when a node that has not been seen since a cold start may still be booting; or 0. */
 uint64_t ha_node_get_grace(const HaCluster *c, int node);
+/* Until when the guests of a node that reboots wait for it; 0: there is no end. */
+uint64_t ha_node_get_return(const HaCluster *c, int node);
 /* When a node that is not a member is marked down; if it is down, when the watchdog's proof is due. */
 uint64_t ha_node_get_deadline(const HaCluster *c, const HaNodeRecord *n, int node);
 /* Stage 2: the changes of state that follow from reports, requests and proofs. */

@@ -201,7 +201,15 @@ static void keep_running(HaRound *round, int i)
                 r->failed_moves = 0;
 }
 
-/* It is killed only for a node on which it would start. */
+static bool lacks_storage(const HaCluster *c, int i, int node)
+{
+        for (size_t k = 0; k + c->facts[i].n_optional < c->facts[i].n_storages; k++)
+                if (!(c->storages[c->facts[i].storages[k]].active & ha_node_bit(node)))
+                        return true;
+        return false;
+}
+
+/* It is killed only for a node on which it would start. That may be its own, if only its open files are dead. */
 static void rescue(HaRound *round, int i)
 {
         const HaFacts *f = &round->c->facts[i];
@@ -209,7 +217,10 @@ static void rescue(HaRound *round, int i)
         const uint64_t due = f->cut_off_usec > 0 ? f->cut_off_usec + HA_CUT_OFF_S * USEC_PER_SEC : 0;
         const HaChoice choice = ha_place(&round->placer, i);
 
-        if (choice.node == HA_NONE)
+        if (f->reach == HA_REACH_FAILS && !lacks_storage(round->c, i, r->owner) && due > 0 &&
+            !(ha_node_bit(choice.node) & ~f->unfit) && ha_round_is_due(round, due))
+                ha_round_enter(round, i, HA_STATE_REQUEST_STOP, r->owner);
+        else if (choice.node == HA_NONE)
                 round->d->statuses[i] = choice.status;
         else if (f->unfit & ha_node_bit(choice.node))
                 round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node };
@@ -219,14 +230,6 @@ static void rescue(HaRound *round, int i)
                 begin_move(round, i, choice.node, false);
         else
                 set_reason(round, i, HA_REASON_NODE_NEEDED);
-}
-
-static bool lacks_storage(const HaCluster *c, int i, int node)
-{
-        for (size_t k = 0; k + c->facts[i].n_optional < c->facts[i].n_storages; k++)
-                if (!(c->storages[c->facts[i].storages[k]].active & ha_node_bit(node)))
-                        return true;
-        return false;
 }
 
 static bool has_fit_alternative(HaRound *round, int i)

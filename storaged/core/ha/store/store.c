@@ -41,6 +41,7 @@ static const JsonField node_fields[] = {
         JSON_BOOL(StoredNode, r.is_on_standby, "standby"),
         JSON_BOOL(StoredNode, r.is_in_maintenance, "maintenance"),
         JSON_ENUM(StoredNode, r.shutdown, "shutdown", ha_shutdown_names),
+        JSON_BOOL(StoredNode, r.is_freeze_brief, "brief-freeze"),
         JSON_BOOL(StoredNode, r.is_evacuated, "evacuated"),
         JSON_ENUM(StoredNode, r.proof, "proof", ha_proof_names),
         JSON_UINT(StoredNode, r.fences, "fences"),

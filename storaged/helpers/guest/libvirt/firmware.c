@@ -115,22 +115,43 @@ static int locate(const char *root, json_object *args, Files *ret, struct storag
         return r;
 }
 
+int packed_encode(const char *data, size_t len, char **ret)
+{
+        uLongf size = compressBound(len);
+        AUTO(freep) char *packed = malloc(size);
+
+        if (!packed || compress((Bytef *) packed, &size, (const Bytef *) data, len) != Z_OK)
+                return -ENOMEM;
+        *ret = join_encode_base64(packed, size);
+        return *ret ? 0 : -ENOMEM;
+}
+
+int packed_decode(const char *text, char **ret, size_t *ret_len)
+{
+        AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
+        AUTO(freep) char *data = malloc(FILE_MAX);
+        uLongf len = FILE_MAX;
+
+        if (!data)
+                return -ENOMEM;
+        if (join_decode_base64(text, &packed) < 0 ||
+            uncompress((Bytef *) data, &len, (const Bytef *) packed.data, packed.len) != Z_OK)
+                return -EBADMSG;
+        *ret = TAKE(data);
+        *ret_len = len;
+        return 0;
+}
+
 /* QEMU writes in place, so only two equal readings are of one moment. */
 static int pack(const char *path, char **ret)
 {
-        AUTO(freep) char *data = NULL, *again = NULL, *packed = NULL;
+        AUTO(freep) char *data = NULL, *again = NULL;
         size_t len = 0, len_again = 0;
         int r = fs_read_file(path, FILE_MAX, &data, &len) ?: fs_read_file(path, FILE_MAX, &again, &len_again);
-        uLongf size = compressBound(len);
 
         if (r < 0)
                 return r;
-        if (len != len_again || memcmp(data, again, len) != 0)
-                return -EAGAIN;
-        packed = malloc(size);
-        if (packed && compress((Bytef *) packed, &size, (const Bytef *) data, len) == Z_OK)
-                *ret = join_encode_base64(packed, size);
-        return *ret ? 0 : -ENOMEM;
+        return len != len_again || memcmp(data, again, len) != 0 ? -EAGAIN : packed_encode(data, len, ret);
 }
 
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err)
@@ -174,11 +195,9 @@ static int store(const char *path, const char *data, size_t len)
 
 static int unpack(const char *path, const char *text, bool replaces)
 {
-        AUTO(freep) char *data = malloc(FILE_MAX), *old = NULL, *aside = NULL;
-        AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
-        uLongf len = FILE_MAX;
-        size_t old_len = 0;
-        int r = data ? fs_read_file(path, FILE_MAX, &old, &old_len) : -ENOMEM;
+        AUTO(freep) char *data = NULL, *old = NULL, *aside = NULL;
+        size_t len = 0, old_len = 0;
+        int r = fs_read_file(path, FILE_MAX, &old, &old_len);
 
         if (r < 0 ? r != -ENOENT : !replaces)
                 return r;
@@ -186,9 +205,9 @@ static int unpack(const char *path, const char *text, bool replaces)
                 return -ENOMEM;
         if (!*text)
                 return old && rename(path, aside) < 0 ? -errno : 0;
-        if (join_decode_base64(text, &packed) < 0 ||
-            uncompress((Bytef *) data, &len, (const Bytef *) packed.data, packed.len) != Z_OK)
-                return -EBADMSG;
+        r = packed_decode(text, &data, &len);
+        if (r < 0)
+                return r;
         if (!old)
                 return store(path, data, len);
         if (old_len == len && memcmp(old, data, len) == 0)

@@ -9,6 +9,10 @@
 
 #include "wire/json.h"
 
+/* Compressed, and in Base64. The caller frees *ret. */
+int packed_encode(const char *data, size_t len, char **ret);
+int packed_decode(const char *text, char **ret, size_t *ret_len);
+
 /* Answers {"firmware": that of `args`, updated from the files that exist; "paths": where they would be}. With
  * args["may-reset"], a missing file counts as deleted. */
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);

@@ -4,8 +4,11 @@
 #include <libvirt/virterror.h>
 
 #include "base/macro.h"
+#include "helpers/guest/libvirt/firmware.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+
+#define PLAIN_MAX (128u << 10)
 
 DEFINE_CLEANUP(virDomainCheckpoint *, virDomainCheckpointFree)
 DEFINE_CLEANUP(xmlNode *, xmlFreeNode)
@@ -160,6 +163,28 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
 
 /* --- snapshots */
 
+/* Each repeats the definition once or twice. */
+static int pack_snapshots(json_object *o)
+{
+        const char *text = json_text(json_get(o, "snapshots")) ?: "";
+        AUTO(freep) char *packed = NULL;
+
+        return strlen(text) <= PLAIN_MAX ? 0 : packed_encode(text, strlen(text), &packed) ?: json_add_string(o, "packed", packed);
+}
+
+static int unpack_snapshots(json_object *o, json_object **ret, struct storaged_error *err)
+{
+        json_object *all = json_get(o, "snapshots");
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+
+        if (!json_object_is_type(all, json_type_string))
+                *ret = json_object_get(all);
+        else if (packed_decode(json_object_get_string(all), &text, &len) < 0 || json_parse(text, len, ret) < 0)
+                return error_set(err, -EIO, "the copy of its snapshots is damaged");
+        return 0;
+}
+
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err)
 {
         AUTO(freep) virDomainSnapshot **all = NULL;
@@ -178,7 +203,7 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
                 if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
                         r = json_add_int(o, "current", i);
         }
-        return r;
+        return r < 0 ? r : pack_snapshots(o);
 }
 
 static int forget_snapshots(virDomain *domain, struct storaged_error *err)
@@ -199,11 +224,12 @@ static int forget_snapshots(virDomain *domain, struct storaged_error *err)
 
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)
 {
-        int r = forget_snapshots(domain, err);
+        AUTO_JSON *all = NULL;
+        int r = unpack_snapshots(o, &all, err) ?: forget_snapshots(domain, err);
 
         if (r < 0)
                 return r;
-        JSON_EACH (xml, json_get(o, "snapshots")) {
+        JSON_EACH (xml, all) {
                 const bool is_current = json_get_int(o, "current", -1) == (int64_t) xml_i;
                 AUTO(virDomainSnapshotFreep)
                 virDomainSnapshot *snapshot = virDomainSnapshotCreateXML(

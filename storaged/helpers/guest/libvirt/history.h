@@ -17,6 +17,7 @@ int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct stor
  */
 int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct storaged_error *err);
 
-/* Read and replace "snapshots", with the index of the "current" one. */
+/* Read and replace "snapshots", with the index of the "current" one. Many are also read as one "packed" text, which may
+ * take the place of the array. */
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
