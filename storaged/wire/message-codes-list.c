@@ -342,7 +342,7 @@ const MessageCode message_codes[] = {
         { "HA_PRIORITY", "'{name}' prefers another node, and would move it there: set failback to 0" },
         { "HA_NO_MEMORY", "there is not enough free memory where it could run" },
         { "HA_IN_PROGRESS", "its node is working on it" },
-        { "HA_BLOCKED", "its disks are still locked" },
+        { "HA_BLOCKED", "its start has to wait" },
         { "HA_RETRY", "the last try has failed, and another follows" },
         { "HA_START_FAILED", "all tries to start it have failed: fix the cause, request disabled, then started" },
         { "HA_STOP_FAILED", "it could not be stopped: end it by hand, and request disabled" },

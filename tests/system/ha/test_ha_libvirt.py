@@ -473,7 +473,7 @@ class Libvirt(LibvirtCase):
         self.define(self.n3, "db", other)
         self.cut_silent_n1()
         heir = self.wait_held_back(f"{copy} may have its last writes")
-        self.edit(heir, f"type='raw'( cache[^<]*<source file=')[^']*", rf"type='qcow2'\1{copy}")
+        self.edit(heir, "type='raw'( cache[^<]*<source file=')[^']*", rf"type='qcow2'\1{copy}")
         self.wait(lambda: "OK" in self.results(heir, "hastart"), "it runs, whatever other guests have written")
 
     def test_a_failover_waits_for_the_administrator_after_a_blockcopy_to_anywhere(self):
@@ -882,9 +882,10 @@ class Libvirt(LibvirtCase):
         self.wait_only_on(self.n2)
 
     def test_a_start_that_keeps_waiting_goes_to_another_node(self):
+        self.add()
         self.n2.d.stop()
         self.n2.start(env={"STORAGED_FAULTS": "lease.before-write=error:5"})
-        self.add()
+        self.wait(lambda: "goes to n2" in self.ha("plan", "--fail", "n1").out, "n2 is the first choice")
         self.n1.wait_unlocked()
         self.n1.lose_power()
         self.wait(lambda: self.results(self.n2, "hastart"), "n2 can't take the disk over")

@@ -230,7 +230,7 @@ export const failover: ReasonTexts = {
     'там, де вона могла б працювати, бракує пам’яті',
   ],
   HA_IN_PROGRESS: ['sein Knoten arbeitet daran', '其节点正在处理', 'її вузол працює над цим'],
-  HA_BLOCKED: ['seine Disks sind noch gesperrt', '其磁盘仍被锁定', 'її диски досі заблоковано'],
+  HA_BLOCKED: ['sein Start muss warten', '其启动需要等待', 'її запуск має зачекати'],
   HA_RETRY: [
     'der letzte Versuch schlug fehl, ein weiterer folgt',
     '上次尝试失败，将再次尝试',

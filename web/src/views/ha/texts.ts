@@ -514,12 +514,7 @@ export const reasons = catalogue({
     '其节点正在处理。',
     'Її вузол працює над цим.',
   ],
-  blocked: [
-    'Its disks are still locked.',
-    'Seine Disks sind noch gesperrt.',
-    '其磁盘仍被锁定。',
-    'Її диски ще заблоковано.',
-  ],
+  blocked: ['Its start has to wait.', 'Sein Start muss warten.', '其启动需要等待。', 'Її запуск має зачекати.'],
   retry: [
     'The last try has failed; another follows.',
     'Der letzte Versuch ist fehlgeschlagen; ein weiterer folgt.',
