@@ -593,7 +593,7 @@ bool storage_may_be_stalled(Core *c, const char *id)
 {
         const StorageRuntime *rt = runtime_find(c->storages, id);
 
-        if (!rt || rt->status.last.time == 0)
+        if (!rt)
                 return false;
         if (rt->status.state == STORAGE_UNRESPONSIVE)
                 return now_usec() - rt->status.since_usec < c->stall_wait_s * USEC_PER_SEC;

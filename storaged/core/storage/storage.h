@@ -85,7 +85,7 @@ void storage_note_stall(Core *c, const char *id);
 bool storage_has_stalled_since(Core *c, const char *id, uint64_t usec);
 /*
  * Asks the storage for its status, and waits until it answers or has been unresponsive for Core.stall_wait_s. It
- * returns 0 in both cases, and at once if the storage has never been active.
+ * returns 0 in both cases, and at once if the storage is inactive.
  */
 int job_storage_await(Job *j, const char *id, struct storaged_error *err);
 /* Refreshes the state, once for all callers, and calls `fn` when it is known or has timed out. */

@@ -155,6 +155,19 @@ class Hanging(Many):
             fs.resume()
             self.d.settled("bad", "active", 60)
 
+    def test_a_start_waits_for_a_storage_that_has_hung_since_the_boot(self):
+        top = self.tmp + "/fuse"
+        with concurrent.futures.ThreadPoolExecutor(1) as client:
+            with contextlib.closing(HangFs(top)) as fs:
+                fs.hang()
+                self.write_config(self.dirs(["late"], top))
+                self.start_daemon()
+                self.d.settled("late", "unresponsive", 60)
+                start = client.submit(self.d.pvesm, "activate", "late:100/vm-100-disk-0.raw", check=False, timeout=150)
+                wait_until(lambda: start.done() or "activate_volume" in str(self.d.get("/nodes/n1/workers")["jobs"]), "it has arrived")
+                self.assertFalse(start.done() and start.result().err)
+            self.assertIn("has no volume", start.result().err, "the storage itself has answered")
+
     def test_definitions_are_removed_while_their_status_hangs(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.start(self.dirs(["bad"], fs.path) + self.dirs(names(100)))
