@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -244,6 +245,39 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
         return false;
 }
 
+typedef struct SnapshotSize {
+        const char *name;
+        uint64_t bytes; /* 0: the image does not say */
+} SnapshotSize;
+
+/* Of two snapshots with one name, QEMU takes the first. */
+static int note_size(void *wanted, const ImageSnapshot *s)
+{
+        SnapshotSize *w = wanted;
+
+        if (w->bytes == 0 && str_eq(s->name, w->name))
+                w->bytes = s->bytes;
+        return 0;
+}
+
+/* QEMU gives an internal snapshot the present size of its image, and so cuts off one that is larger. */
+static int fit_to_snapshot(Disk *d, const char *snapshot, struct storaged_error *err)
+{
+        AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+        SnapshotSize size = { snapshot };
+        int r = fd < 0 ? -errno : image_qcow2_snapshots(read_file, &fd, note_size, &size);
+
+        if (r < 0)
+                return error_set(err, r, "can't read the snapshots of %s: %s", d->name, strerror(-r));
+        if (size.bytes > d->size)
+                return error_set(err, -EOPNOTSUPP,
+                                 "snapshot '%s' of %s is larger than the volume is now, so QEMU can't read all of it: "
+                                 "resize the volume to %" PRIu64 " KiB, or remove the snapshot",
+                                 snapshot, d->name, howmany(size.bytes, 1024));
+        d->size = size.bytes ?: d->size;
+        return 0;
+}
+
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err)
 {
@@ -276,5 +310,5 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
         r = add_connection(d, argv, NULL, err);
         if (r >= 0)
                 add_connections(d);
-        return r;
+        return r < 0 || !snapshot ? r : fit_to_snapshot(d, snapshot, err);
 }

@@ -66,6 +66,25 @@ class Stopped(Case):
             self.has_states(volume, states)
         self.assertLess(os.stat(self.d.path(volume)).st_blocks * 512, 9 * MiB, "snapshots share what has not changed")
 
+    def test_an_internal_snapshot_that_is_larger_than_its_volume_is_not_cut_off(self):
+        self.add_dirs("chain", snapshot_as_volume_chain=1)
+        volume = self.disk("aa", "qcow2")
+        small = self.read(volume)
+        self.d.pvesm("snapshot", volume, "small")
+        self.d.pvesm("resize", volume, "+4M")
+        self.write(volume, len(small) + MiB, 4096)
+        large = self.read(volume)
+        self.d.pvesm("snapshot", volume, "large")
+        self.d.pvesm("snapshot", "rollback", volume, "small")
+        for words in ("move", volume, "chain"), ("export", volume, "raw+size", self.tmp + "/stream", "--snapshot", "large"):
+            self.cli_refused(self.d.pvesm(*words, check=False), text=f"resize the volume to {len(large) // 1024} KiB")
+        self.is_undone("chain")
+        self.d.pvesm("resize", volume, "+4M")
+        self.d.pvesm("export", volume, "raw+size", self.tmp + "/small", "--snapshot", "small")
+        self.assertEqual(os.stat(self.tmp + "/small").st_size, 8 + len(small))
+        grown = small + bytes(4 * MiB)
+        self.has_states(self.move(volume, "chain"), {"small": grown, "large": large, None: grown})
+
     def test_snapshots_are_dropped_only_on_request(self):
         volume = self.disk("aa", "qcow2")
         data = self.snapshots(volume)[None]
