@@ -15,7 +15,7 @@ LAYOUTS = {  # the storage and kind of the disks a and b. Storage `two` keeps sn
 OPTIONS = ("ha", "old1", "old2", "old3")
 DISKS = ("a", "b", "c")
 FLAGS = ("there", "alias")
-SETTINGS = ("to", "name", "service", "crash")
+SETTINGS = ("to", "name", "service", "crash", "at")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,6 +29,7 @@ class Step:
     name: str = "s1"
     service: str = "storaged"
     crash: str = ""
+    at: str = ""
 
     @classmethod
     def parse(cls, text):
@@ -64,8 +65,9 @@ class History:
     def parse(cls, text):
         world, _, steps = text.partition(":")
         words = world.split()
-        if len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or set(words[2:]) - set(OPTIONS):
-            raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}]")
+        is_model = len(words) == 2 and words[0] == "model"
+        if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or set(words[2:]) - set(OPTIONS)):
+            raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}], or model KIND")
         if "ha" in words and words[0] != "libvirt":
             raise ValueError(f"invalid world '{world}': only libvirt's guests can be under HA")
         return cls(words[0], words[1], tuple(words[2:]), tuple(Step.parse(step) for step in steps.split(";") if step.strip()))

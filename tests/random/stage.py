@@ -13,12 +13,15 @@ import traceback
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
 import checks
 import kit
+import volume_sites
 from harness import REPO, die_with_parent, in_namespaces, make_mutable, run
 from history import History
+from labsite import LabSite
 from model import Violation
 from namespaces import NODES, Namespaces
 from player import Player
-from world import World
+from volume_player import VolumePlayer
+from world import Cluster, World
 
 OVERLAP = 4  # seconds, see Player
 
@@ -58,6 +61,8 @@ class Stage:
         if any(option.startswith("old") for option in history.options):
             order["old"] = run(f"{REPO}/tests/upgrade/release", "0.3.0", timeout=None).out.strip()
         argv = [sys.executable, os.path.abspath(__file__)]
+        if history.owner == "model":
+            order["is_lab"] = bool(volume_sites.KINDS[history.layout].lab)
         said = subprocess.run(argv if order["is_lab"] else in_namespaces(argv), input=json.dumps(order), stdout=subprocess.PIPE, text=True,
                               preexec_fn=die_with_parent, check=True)
         members = json.loads(said.stdout)
@@ -68,8 +73,9 @@ class Stage:
 
 
 def make_site(order, history):
+    if history.owner == "model":
+        return volume_sites.make_site(history, order["top"], order["kit"], order["build"])
     if order["is_lab"]:
-        from labsite import LabSite
         return LabSite(order["top"], order["build"])
     return Namespaces(history, order["top"], order["kit"], {n: order["old" if f"old{n}" in history.options else "build"] for n in NODES})
 
@@ -83,11 +89,11 @@ def perform(order):
             print(f"{time.monotonic() - begun:6.1f} {transcript[-1]}", file=sys.stderr)
 
     site = make_site(order, history)
-    player = Player(order["overlap"] * site.slowness)
+    player, world = (VolumePlayer(), Cluster) if history.owner == "model" else (Player(order["overlap"] * site.slowness), World)
     try:
         try:
             site.up()
-            player.play(World(site, history, tell), order["limit"])
+            player.play(world(site, history, tell), order["limit"])
         finally:
             checks.nothing_has_crashed(site)  # it would be the cause of any other failure
     except Violation as e:

@@ -12,8 +12,9 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import generate
 import known
 import model
+import volumes
 from harness import BUILD, main
-from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, History, shrink
+from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, History, Step, shrink
 from model import Run, mismatch
 from operations import VERBS
 
@@ -26,6 +27,28 @@ def written(*runs):
             for slot in model.slots_of(incarnation, number):
                 stamps[slot] = (incarnation, number)
     return stamps
+
+
+class Volumes(unittest.TestCase):
+    def test_one_wrong_byte_or_a_wrong_size_is_a_difference(self):
+        blocks = bytes([0, 7, 7])
+        data = volumes.expand(blocks)
+        self.assertIsNone(volumes.difference(blocks, data))
+        self.assertIn(f"at byte {len(data) - 1}", volumes.difference(blocks, data[:-1] + b"\0"))
+        self.assertIn("bytes instead of", volumes.difference(blocks, data + bytes(512)))
+
+    def test_a_trim_excuses_zeroes_only_in_its_range(self):
+        self.assertEqual(volumes.after_trim(bytes([1, 2, 3, 4]), 1, 2, volumes.expand(bytes([0, 0, 9, 0]))), bytes([1, 0, 3, 4]))
+
+    def test_a_rollback_brings_back_data_and_size(self):
+        states = [{}]
+        for text in "alloc", "write at=1", "snapshot", "resize", "write at=2", "rollback":
+            states.append(volumes.carried_out(Step.parse(text), states[-1], 100, 512))
+        self.assertEqual([state["a"].blocks == states[2]["a"].blocks for state in states[1:]], [False, True, True, False, False, True])
+
+    def test_the_tours_have_all_verbs_and_what_is_printed_can_be_played(self):
+        self.assertEqual({step.verb for text in known.lines_of("model-tours") for step in History.parse(text).steps}, set(volumes.WEIGHTS))
+        self.assertEqual(History.parse(str(history := volumes.seeded(1, 50, "rbd"))), history)
 
 
 class Model(unittest.TestCase):

@@ -19,10 +19,45 @@ PATIENCE = 150  # seconds; longer than a dead node's cluster lock lives
 PAUSE = 20  # seconds of silence after which a guest counts as paused
 
 
-class World:
+class Cluster:
+    """Runs commands on the nodes of a site."""
+
     def __init__(self, site, history, tell):
         self.site, self.history, self.tell = site, history, tell
         self.patience = PATIENCE * site.slowness
+
+    def sh(self, n, script, shown=None):
+        """The output of what an administrator or a manager does. Raises Refused if it fails."""
+        self.tell(f"n{n}$ {shown or script}")
+        status, text = self.site.sh(n, script, 2 * self.patience)
+        if status is None:
+            raise Violation("no-hang", f"`{shown or script}` on n{n} has not ended")
+        if "Sanitizer" in text:
+            raise Violation("no-crash", text)
+        if status:
+            reason = " ".join(text.splitlines()[-2:])
+            self.tell(f"    exit {status}: {reason}")
+            raise Refused(reason)
+        return text
+
+    def peek(self, n, script):
+        """The output of a script that is not part of the history; None if it fails."""
+        status, text = self.site.sh(n, script, self.patience)
+        return text if status == 0 else None
+
+    def wait_for(self, n, script, check, what):
+        try:
+            wait_until(lambda: self.peek(n, script) is not None, what, self.patience, 0.1)
+        except AssertionError as e:
+            raise Violation(check, str(e)) from None
+
+    def wait_quorum(self, n):
+        self.wait_for(n, f"mkdir -p /etc/pve/probe{n} && rmdir /etc/pve/probe{n}", "quorum", f"n{n} can write to /etc/pve")
+
+
+class World(Cluster):
+    def __init__(self, site, history, tell):
+        super().__init__(site, history, tell)
         self.disks = {}  # letter -> model.Disk
         self.witness = Witness(self.disks)
         self.guest = self.new_guest(100, "web")
@@ -52,25 +87,6 @@ class World:
             self.guest.has_ha = self.guest.should_run = True
 
     # --- commands
-
-    def sh(self, n, script, shown=None):
-        """The output of what an administrator or a manager does. Raises Refused if it fails."""
-        self.tell(f"n{n}$ {shown or script}")
-        status, text = self.site.sh(n, script, 2 * self.patience)
-        if status is None:
-            raise Violation("no-hang", f"`{shown or script}` on n{n} has not ended")
-        if "Sanitizer" in text:
-            raise Violation("no-crash", text)
-        if status:
-            reason = " ".join(text.splitlines()[-2:])
-            self.tell(f"    exit {status}: {reason}")
-            raise Refused(reason)
-        return text
-
-    def peek(self, n, script):
-        """The output of a script that is not part of the history; None if it fails."""
-        status, text = self.site.sh(n, script, self.patience)
-        return text if status == 0 else None
 
     def eventually(self, function, *args):
         """For a script's cleanup. If a fault or another operation is in its way, it is repeated when they have ended."""
@@ -108,15 +124,6 @@ class World:
     def was_disturbed(self, mark):
         """Whether a node was sick since faults_mark(). A command that has failed may then have been carried out."""
         return mark != self.n_faults
-
-    def wait_for(self, n, script, check, what):
-        try:
-            wait_until(lambda: self.peek(n, script) is not None, what, self.patience, 0.1)
-        except AssertionError as e:
-            raise Violation(check, str(e)) from None
-
-    def wait_quorum(self, n):
-        self.wait_for(n, f"mkdir -p /etc/pve/probe{n} && rmdir /etc/pve/probe{n}", "quorum", f"n{n} can write to /etc/pve")
 
     def wait_linked(self):
         """Until then, most commands would be refused, and test nothing."""

@@ -27,6 +27,8 @@ COMMANDS = {  # parts that are no file
     "random/known": "tests/random/run --known --mended --jobs 6",
     "random/lab": "tests/random/run --lab --seed 1 --operations 25",
     "random/lab-year": "tests/random/run --year --lab",
+    "random/lab-model": "tests/random/run --model nfs nfs-chain thin lvmthin --tours",
+    "random/model": "tests/random/run --model dir dir-chain rbd --tours --seed 1 --operations 60 --jobs 2",
     "random/pairs": "tests/random/run --pairs --sample 50 --jobs 3",
     "random/seeds": "tests/random/run --tours --seed 196 207 --operations 10 --patient --jobs 2",
     "random/year": "tests/random/run --year 13",
