@@ -146,3 +146,17 @@ uint64_t open_file_get_inode(const OpenFile *f)
         line = strstr(text, key);
         return line ? strtoull(line + strlen(key), NULL, 10) : 0;
 }
+
+uint64_t procfs_get_memory(const char *key)
+{
+        FILE *f = fopen("/proc/meminfo", "re");
+        uint64_t kib = 0;
+        char line[128];
+
+        while (f && fgets(line, sizeof(line), f))
+                if (strncmp(line, key, strlen(key)) == 0)
+                        kib = strtoull(line + strlen(key), NULL, 10);
+        if (f)
+                (void) fclose(f);
+        return kib * 1024;
+}

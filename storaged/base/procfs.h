@@ -27,3 +27,5 @@ int procfs_each_file(open_file_fn *fn, void *userdata);
 bool open_file_is_written(const OpenFile *f);
 /* 0 if the kernel does not tell. */
 uint64_t open_file_get_inode(const OpenFile *f);
+/* The bytes in a line of /proc/meminfo, such as "Hugetlb:"; 0 if there is none. */
+uint64_t procfs_get_memory(const char *key);

@@ -200,7 +200,7 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
         size_t n_required;
 
         ret->is_known = ret->can_migrate = true;
-        ret->memory = p->domain.memory;
+        ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory; /* each node checks its pool */
         GUEST_EACH_NEED (n, &p->guest)
                 if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
                         r = strlist_adds(&ret->volumes, n->volid);

@@ -33,6 +33,7 @@ mkdir -p /var/log/journal
     /share/debs/storaged-pvesm_*.deb /share/debs/storaged-nfs_*.deb /share/debs/storaged-clusterfs_*.deb /share/debs/storaged-libvirt_*.deb
 printf '%s\\n' 'user = "root"' 'group = "root"' 'remember_owner = 0' 'cgroup_controllers = [ ]' 'namespaces = [ ]' >> /etc/libvirt/qemu.conf
 systemctl disable --now libvirt-guests
+echo SHUTDOWN_TIMEOUT=60 >> /etc/default/libvirt-guests
 systemctl enable --now corosync clusterfs
 systemctl restart storaged libvirtd
 virsh domcapabilities --virttype qemu

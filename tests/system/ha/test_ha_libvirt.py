@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -94,6 +95,7 @@ class Libvirt(LibvirtCase):
                            ("address 10.77.0.1", "<serial type='tcp'><source mode='bind' host='10.77.0.1' service='4555'/></serial></devices>"),
                            ("/srv/logs", "<serial type='file'><source path='/srv/logs/web'/></serial></devices>"),
                            ("/dev/ttyGone", "<serial type='dev'><source path='/dev/ttyGone'/></serial></devices>"),
+                           ("only 0 MiB", "</devices><memoryBacking><hugepages><page size='1' unit='G'/></hugepages></memoryBacking>"),
                            ("no NUMA node 60", "</devices><numatune><memory nodeset='60'/></numatune>"),
                            ("no processor 1000", "</devices><cputune><vcpupin vcpu='0' cpuset='1000'/></cputune>")):
             self.edit(self.n1, "^.+", plain.replace("</devices>", more))
@@ -150,6 +152,26 @@ class Libvirt(LibvirtCase):
             self.wait(lambda: len(self.results(self.n1, "hastart")) > 1, "it is tried again")
             self.assertIn("Lockspace", self.results(self.n1, "hastart")[0])
         self.wait(lambda: "OK" in self.results(self.n1, "hastart"), "it runs")
+
+    def test_a_start_waits_for_a_move_and_for_a_restore(self):
+        self.add_storage("other")
+        with open(self.disk, "ab") as f:
+            f.write(os.urandom(4 << 20))
+        self.ha("add", "vm:web", "--state", "stopped", "--max_restart", "0", "--max_relocate", "0")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        with ThreadPoolExecutor() as pool:
+            move = pool.submit(self.n1.d.pvesm, "move", self.volid, "other", "--bwlimit", "8", timeout=600)
+            self.wait(lambda: self.holders() == ["n1"], "the move has begun")
+            self.ha("set", "vm:web", "--state", "started")
+            self.wait(lambda: len(self.results(self.n1, "hastart")) > 1, "the start waits")
+            for task in self.n1.d.get("/nodes/n1/tasks", source="active"):
+                self.n1.d.pvesm("task", "limit", task["upid"], "0", check=False)
+            move.result()
+        self.wait(lambda: "OK" in self.results(self.n1, "hastart"), "it runs")
+        self.n1.virsh("save", "web", self.images / "web.saved")
+        self.wait(lambda: "run virsh restore" in self.ha("status").out, "HA waits")
+        self.n1.virsh("restore", self.images / "web.saved")
+        self.wait_reported()
 
     def test_a_guest_that_ends_while_libvirtd_is_down_starts_elsewhere(self):
         self.add()
@@ -313,7 +335,7 @@ class Libvirt(LibvirtCase):
         self.wait_only_on(self.n2)
         self.wait(lambda: json.loads(record.read_text())["node"] == "n2", "n2 has taken it over")
         Path(self.n2.root, "etc/default").mkdir(exist_ok=True)
-        Path(self.n2.root, "etc/default/libvirt-guests").write_text('#SHUTDOWN_TIMEOUT=300\nSHUTDOWN_TIMEOUT="2"\n')
+        Path(self.n2.root, "etc/default/libvirt-guests").write_text('#SHUTDOWN_TIMEOUT=300\n export SHUTDOWN_TIMEOUT="2"\n')
         self.ha("set", "vm:web", "--state", "stopped")
         self.wait_stopped()
         task, = self.n2.d.get("/nodes/n2/tasks", typefilter="hastop", source="all")
@@ -450,8 +472,10 @@ class Libvirt(LibvirtCase):
         pivoted = time.time()
         self.wait(lambda: os.path.getmtime(self.disk) > pivoted + 3, "the guest goes on in the base")
         self.cut_silent_n1()
-        self.wait(lambda: "if a blockcommit has ended" in self.ha("status").out, "HA names the base")
-        self.assertEqual(self.running("web"), [])
+        heir = self.wait_held_back("if a blockcommit has ended")
+        self.edit(heir, "<disk type='file' device='disk'>.*</disk>",
+                  f"<disk><driver type='raw' cache='none'/><source file='{self.disk}'/><target dev='vda'/></disk>")
+        self.wait_runs("web", heir)
 
     def cut_silent_n1(self):
         self.n1.d.kill = lambda: None
@@ -472,9 +496,10 @@ class Libvirt(LibvirtCase):
         other.write_bytes(bytes(1 << 20))
         self.define(self.n3, "db", other)
         self.cut_silent_n1()
-        heir = self.wait_held_back(f"{copy} may have its last writes")
-        self.edit(heir, "type='raw'( cache[^<]*<source file=')[^']*", rf"type='qcow2'\1{copy}")
-        self.wait(lambda: "OK" in self.results(heir, "hastart"), "it runs, whatever other guests have written")
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.n1.power_on()
+        self.wait(lambda: self.n1.runs("web"), "n1 knows the answer, whatever other guests have written")
+        self.assertIn(str(copy), self.n1.virsh("domblklist", "web").out)
 
     def test_a_failover_waits_for_the_administrator_after_a_blockcopy_to_anywhere(self):
         self.add()
@@ -486,7 +511,8 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("blockjob", "web", "vda", "--pivot")
         self.cut_silent_n1()
         copy.unlink()
-        self.wait_held_back(f"{copy} may have its last writes")
+        heir = self.wait_held_back(f"{copy} may have its last writes")
+        self.cli_refused(heir.virsh("start", "web", check=False), text="its disks may be outdated")
         self.ha("set", "vm:web", "--state", "disabled")
         self.wait_stopped()
         self.ha("set", "vm:web", "--state", "started")

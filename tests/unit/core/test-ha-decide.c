@@ -123,6 +123,20 @@ static void a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_
         assert_true(f->records[LAST].state == HA_STATE_REQUEST_STOP && f->records[LAST].owner == LAST);
 }
 
+static void a_start_that_waits_returns_to_the_node_that_has_its_definition(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
+        HaRecord *r = &f->records[LAST];
+
+        (void) state;
+        r->origin = 0;
+        r->lost_s = 90;
+        assert_int_equal(ha_agent_next(r, f->node_records, 0, &(HaLocal) { .is_defined = true }), HA_STEP_WAIT);
+        f->facts[LAST].report.outcome = HA_OUTCOME_BLOCKED;
+        decide(f, T0);
+        assert_true(r->state == HA_STATE_RELOCATE && r->target == 0 && r->lost_s == 90);
+}
+
 static void a_blocked_start_leaves_an_unfit_node_only_for_a_fit_one(void **state)
 {
         AUTO(fixture_freep) Fixture *f = fixture_new(3, THREE, "", "");
@@ -498,6 +512,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(migrations_take_turns),
+                cmocka_unit_test(a_start_that_waits_returns_to_the_node_that_has_its_definition),
                 cmocka_unit_test(a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_it),
                 cmocka_unit_test(the_first_loss_is_remembered_until_the_guest_runs_again),
                 cmocka_unit_test(maintenance_waits_for_a_backup_and_can_be_repeated),

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/parse.h"
+#include "base/procfs.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/portable.h"
@@ -126,7 +127,7 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
         }
         r->is_owner = record->owner == s->self;
         if (!r->is_owner || r->pid > 0 || section->request != HA_REQUEST_STARTED)
-                r->blocked_usec = 0;
+                r->blocked_usec = r->restore_usec = 0;
         r->is_stale |= r->is_managed != is_managed;
         r->is_managed = is_managed;
         r->is_wanted = section->request == HA_REQUEST_STARTED;
@@ -289,7 +290,7 @@ static bool is_ha_guest(const HaAgent *a, pid_t pid)
         const Resident *r;
 
         LIST_FOREACH (r, &a->residents, entry)
-                if (r->pid == pid)
+                if (r->pid == pid && r->is_managed)
                         return true;
         return false;
 }
@@ -299,7 +300,7 @@ static uint64_t measure_memory(const HaAgent *a)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         struct sysinfo info = { 0 };
         uint64_t total = sysinfo(&info) < 0 ? 0 : (uint64_t) info.totalram * info.mem_unit, pid, pages;
-        uint64_t used = MIN(total / 8, HOST_MEMORY_MAX);
+        uint64_t used = MIN(total / 8, HOST_MEMORY_MAX) + procfs_get_memory("Hugetlb:");
 
         (void) fs_list_dir("/proc", &names);
         for (size_t i = 0; i < names.n; i++) {

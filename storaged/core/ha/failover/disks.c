@@ -7,6 +7,7 @@
 #include "core/fencing/roster.h"
 #include "core/job/each.h"
 #include "core/nodes/node-call.h"
+#include "core/volume/access.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
@@ -195,6 +196,21 @@ int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_
                                          volumes->items[i]);
         }
         return job_check_stop(j, err);
+}
+
+int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        for (size_t i = 0; i < volumes->n; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_records(j, volumes->items[i], &v, err);
+
+                if (r >= 0 && v->is_moving && volume_is_held_by(v, v->mark.node) &&
+                    roster_is_online(job_get_core(j), v->mark.node))
+                        r = volume_access_next(v, &(VolumeAccess) { TO_RUN, v->mark.node }, err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err)

@@ -17,6 +17,8 @@ enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence);
 int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err);
 /* -ENOLCK while QEMU's lock is on an image: an NFS server may keep that of a dead node for minutes. */
 int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err);
+/* -EBUSY while one is being moved. Even a start that is refused would release its lease, and so spoil the move. */
+int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storaged_error *err);
 int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err);
 /* Deactivates those that this node holds. */
 int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err);

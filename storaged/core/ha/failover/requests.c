@@ -40,6 +40,11 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
+        if (n >= 0 && entry == HA_ENTRY_START && r->is_managed && resident_is_domain(r) && !resident_has_namesake(r) &&
+            r->record.lost_s > r->checked_lost_s)
+                return error_set(err, -EPERM,
+                                 "%s has failed over, and its disks may be outdated: see ha-manager status",
+                                 r->guest.id);
         return n;
 }
 

@@ -30,7 +30,8 @@
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
 #define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
-#define BLOCKED_USEC (30 * USEC_PER_SEC) /* then another node gets its turn */
+#define BLOCKED_USEC (30 * USEC_PER_SEC)   /* then another node gets its turn */
+#define RESTORE_USEC (3600 * USEC_PER_SEC) /* a script may copy its disks meanwhile */
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
 
 Resident *resident_find(const Core *c, const char *id)
@@ -459,15 +460,19 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* The leases alone would miss it: one follows a pivot even if the definition can't. */
-static int check_recovery(Job *j, const Resident *r, const StrList *volumes, struct storaged_error *err)
+static int check_recovery(Job *j, Resident *r, const StrList *volumes, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_ELSEWHERE;
-        int n;
+        int n = 0;
 
-        if (!r->guest.runner->check_recovery)
-                return 0;
-        n = r->record.lost_s > 0 ? 0 : job_ha_disks_locate(j, volumes, &place, err);
-        return n < 0 || place < HA_DISKS_ORPHANED ? n : r->guest.runner->check_recovery(j, &r->guest, &r->record, err);
+        if (r->record.lost_s == 0)
+                n = job_ha_disks_check_not_moving(j, volumes, err);
+        if (n >= 0 && r->record.lost_s == 0 && r->guest.runner->check_recovery)
+                n = job_ha_disks_locate(j, volumes, &place, err);
+        if (n >= 0 && place >= HA_DISKS_ORPHANED && r->guest.runner->check_recovery)
+                n = r->guest.runner->check_recovery(j, &r->guest, &r->record, err);
+        r->checked_lost_s = n < 0 ? 0 : r->record.lost_s;
+        return n;
 }
 
 static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
@@ -476,6 +481,11 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
         const HaRunner *runner = r->guest.runner;
 
         r->refusal = 0;
+        if (now_usec() < r->restore_usec) {
+                (void) error_set(why, -EBUSY,
+                                 "its memory was saved to a file: run virsh restore, or virsh start to boot it");
+                return HA_OUTCOME_BLOCKED;
+        }
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
         if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
@@ -486,16 +496,20 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
                 job_log(j, "warning: %s", why->text);
         r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return domain_may_start_later(r->refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
-                                                                                  : HA_OUTCOME_FAILED;
+                return domain_may_start_later(r->refusal) || r->refusal == -EBUSY || why->code == -ENOLCK
+                               ? HA_OUTCOME_BLOCKED
+                               : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* unless it has a process */
 }
 
-/* A disk's lock holds up every node alike, and so does an image that may be newer. */
+/* A disk that is locked or busy holds up every node alike, and so does an image that may be newer. */
 static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
 {
-        r->blocked_usec = why->code == -ENOLCK || why->code == -ENOTUNIQ ? 0 : r->blocked_usec ?: now_usec();
+        const bool is_general =
+                why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY || r->refusal == -EBUSY;
+
+        r->blocked_usec = is_general ? 0 : r->blocked_usec ?: now_usec();
         return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
 }
 
@@ -582,7 +596,7 @@ static unsigned choose_stop_timeout(Job *j, const Resident *r)
 
         if (r->record.stop_timeout_s >= 0)
                 return (unsigned) r->record.stop_timeout_s;
-        own_s = r->guest.runner->get_stop_timeout(j, &r->guest) ?: STOP_TIMEOUT_S;
+        own_s = r->guest.runner->get_stop_timeout(j, &r->guest, r->core->ha_agent->is_stopping) ?: STOP_TIMEOUT_S;
         return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
 }
 
@@ -716,6 +730,10 @@ static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t starte
         }
         if (n < 0)
                 return n;
+        if (seen->is_saved) { /* that is no failure */
+                r->restore_usec = now_usec() + RESTORE_USEC;
+                started_usec = 0;
+        }
         r->outcome = r->record.state == HA_STATE_STARTED ? HA_OUTCOME_ENDED : HA_OUTCOME_STOPPED;
         r->ran_usec = started_usec > 0 ? now_usec() - started_usec : (uint64_t) INT32_MAX * USEC_PER_SEC;
         return 0;

@@ -56,14 +56,16 @@ typedef struct Resident {
         char *error;
 
         bool is_busy;
-        enum ha_step step;     /* of its job; HA_STEP_WAIT: it only looks */
-        uint64_t begun_usec;   /* likewise */
-        int refusal;           /* with which storaged itself has refused the start under way; or 0 */
-        uint64_t blocked_usec; /* since when its starts have had to wait for something that another node may have */
-        uint64_t retry_usec;   /* its job has failed, and no other begins before this */
-        uint64_t orphan_usec;  /* since when an unfinished migration has had no process here */
-        uint64_t moved_usec;   /* when a migration took it away, until libvirt here has removed it */
-        char *logged;          /* the last warning */
+        enum ha_step step;       /* of its job; HA_STEP_WAIT: it only looks */
+        uint64_t begun_usec;     /* likewise */
+        int refusal;             /* with which storaged itself has refused the start under way; or 0 */
+        uint64_t blocked_usec;   /* since when its starts have had to wait for something that another node may have */
+        uint64_t restore_usec;   /* after `virsh save`, it is not booted before this */
+        uint64_t checked_lost_s; /* the loss after which its disks were found to be the newest */
+        uint64_t retry_usec;     /* its job has failed, and no other begins before this */
+        uint64_t orphan_usec;    /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;     /* when a migration took it away, until libvirt here has removed it */
+        char *logged;            /* the last warning */
 } Resident;
 
 typedef struct HaAgent {

@@ -17,6 +17,7 @@
 #include "wire/json-rows.h"
 
 #define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
+#define LIBVIRT_GUESTS_S 300         /* its default */
 #define SETTINGS_SIZE_MAX 65536
 
 FsSeen ha_domain_look(const Core *c, const char *name)
@@ -43,6 +44,7 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
         r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
         ret->is_starting = d.is_active && ret->pid == 0;
         ret->is_destroyed = !d.is_active && d.end == DOMAIN_END_DESTROYED;
+        ret->is_saved = !d.is_active && d.end == DOMAIN_END_SAVED && !domain_has_managed_save(job_get_core(j), g->name);
         return r;
 }
 
@@ -188,18 +190,20 @@ static int start(Job *j, const HaGuest *g, struct storaged_error *err)
         return job_domain_do(j, g->name, DOMAIN_START, err);
 }
 
-static unsigned get_stop_timeout(Job *j, const HaGuest *g)
+/* When the node shuts down, it gets what libvirt-guests would give it. */
+static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
         AUTO(freep) char *path = NULL, *text = NULL;
-        unsigned seconds = 0;
+        unsigned seconds = is_shutdown ? LIBVIRT_GUESTS_S : 0;
 
         (void) g;
         if (str_printf(&path, "%s/etc/default/libvirt-guests", job_get_core(j)->paths.root) < 0 ||
             fs_read_file(path, SETTINGS_SIZE_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
-                return 0;
+                return seconds;
         VEC_EACH (line, &lines) {
-                const char *value = str_skip(*line, "SHUTDOWN_TIMEOUT=");
+                const char *word = *line + strspn(*line, " \t");
+                const char *value = str_skip(str_skip(word, "export ") ?: word, "SHUTDOWN_TIMEOUT=");
 
                 if (value)
                         seconds = (unsigned) strtoul(value + strspn(value, "\"'"), NULL, 10) ?: HA_STOP_TIMEOUT_MAX_S;

@@ -174,11 +174,12 @@ static int start(Job *j, const HaGuest *g, struct storaged_error *err)
 }
 
 /* systemd prints it like "1min 30s". */
-static unsigned get_stop_timeout(Job *j, const HaGuest *g)
+static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT, parts = STRLIST_INIT;
         unsigned seconds = 0;
 
+        (void) is_shutdown;
         if (show(j, g, &lines, &(struct storaged_error) STORAGED_ERROR_INIT) < 0 ||
             strlist_split(&parts, get(&lines, "TimeoutStopUSec="), " ") < 0)
                 return 0;

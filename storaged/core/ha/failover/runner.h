@@ -25,6 +25,7 @@ typedef struct HaSighting {
         uint64_t memory;   /* of a unit; 0: not known */
         bool is_starting;  /* it has no process yet, or is still being cleaned up after */
         bool is_destroyed; /* by virsh destroy */
+        bool is_saved;     /* by virsh save, so a start would not restore it */
 } HaSighting;
 
 struct HaRunner {
@@ -44,8 +45,8 @@ struct HaRunner {
         /* NULL if a hook does that. `active`: the volumes that a takeover has just activated. */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
-        /* The seconds that it would get for a shutdown without HA; 0: nothing says so. */
-        unsigned (*get_stop_timeout)(Job *j, const HaGuest *g);
+        /* The seconds that it would get to stop without HA; 0: nothing says so. `is_shutdown`: of the node. */
+        unsigned (*get_stop_timeout)(Job *j, const HaGuest *g, bool is_shutdown);
         /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */
         int (*shut_down)(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err);
         int (*kill)(Job *j, const HaGuest *g, struct storaged_error *err);

@@ -119,6 +119,10 @@ enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, c
                 return HA_STEP_WAIT;
         if (local->copy == HA_COPY_INCOMING)
                 return HA_STEP_DISCARD;
+        /* Its definition here may name layers that were never published, so it may be sent back. */
+        if (r->owner != self && r->origin == self && r->lost_s > 0 && r->state == HA_STATE_STARTED &&
+            local->copy == HA_COPY_NONE)
+                return HA_STEP_WAIT;
         /* Until the owner has confirmed it, the record may be wrong about where the guest is. */
         if (r->owner != self)
                 return r->is_guarded && (local->copy != HA_COPY_NONE || local->is_defined) ? HA_STEP_EVICT

@@ -244,6 +244,22 @@ static bool has_fit_alternative(HaRound *round, int i)
         return ha_node_bit(node) & ~round->c->facts[i].unfit;
 }
 
+/* The other nodes may lack something that no check knows of, or its last changes. So the one where it ran gets a try.
+ */
+static void return_to_origin(HaRound *round, int i)
+{
+        HaRecord *r = &round->d->records[i];
+        const int node = r->origin;
+
+        if (node == HA_NONE || r->is_unstoppable || round->c->mode != HA_ARMED ||
+            ha_place_check(&round->placer, i, node).reason != HA_REASON_NONE)
+                return;
+        r->origin = HA_NONE;
+        r->tried |= ha_node_bit(r->owner);
+        if (node != r->owner)
+                begin_move(round, i, node, false);
+}
+
 static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
 {
         HaRecord *r = &round->d->records[i];
@@ -271,7 +287,9 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
                 r->lacking |= unfit;
                 ha_round_enter(round, i, HA_STATE_STOPPED, r->owner);
         } else if (outcome == HA_OUTCOME_BLOCKED) {
-                if (has_paused(round, i, START_PAUSE_USEC, 0, HA_REASON_BLOCKED))
+                if (r->lost_s > 0 && r->origin != r->owner)
+                        return_to_origin(round, i);
+                if (r->state == HA_STATE_STARTED && has_paused(round, i, START_PAUSE_USEC, 0, HA_REASON_BLOCKED))
                         queue_start(round, i, r->owner);
         } else if (outcome == HA_OUTCOME_ENDED && round->c->facts[i].report.ran_usec >= HA_STABLE_S * USEC_PER_SEC) {
                 r->restarts = r->relocations = 0;
@@ -279,21 +297,6 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         } else if (outcome != HA_OUTCOME_NONE) {
                 repeat_start(round, i);
         }
-}
-
-/* The other nodes may lack something that no check knows of, so the one where it ran gets a last try. */
-static void return_to_origin(HaRound *round, int i)
-{
-        HaRecord *r = &round->d->records[i];
-        const int node = r->origin;
-
-        if (node == HA_NONE || r->is_unstoppable || round->c->mode != HA_ARMED ||
-            ha_place_check(&round->placer, i, node).reason != HA_REASON_NONE)
-                return;
-        r->origin = HA_NONE;
-        r->tried |= ha_node_bit(r->owner);
-        if (node != r->owner)
-                begin_move(round, i, node, false);
 }
 
 void ha_steer(HaRound *round, int resource)

@@ -10,9 +10,13 @@
 
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/procfs.h"
+#include "base/vec.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
 #include "wire/json-rows.h"
+
+#define HUGE_PAGES "/sys/kernel/mm/hugepages"
 
 DEFINE_CLEANUP(virNetwork *, virNetworkFree)
 DEFINE_CLEANUP(virNWFilter *, virNWFilterFree)
@@ -215,15 +219,33 @@ static int check_pools(virConnect *connection, xmlDoc *doc, struct storaged_erro
         return 0;
 }
 
+/* Of the size in the definition, which libvirt gives in KiB; without one, of any. */
+static uint64_t count_free_huge_pages(const xmlNode *pages)
+{
+        const uint64_t wanted_kib = strtoull(xml_get(xml_child(pages, "page"), "size") ?: "0", NULL, 10);
+        AUTO(strlist_deinit) StrList pools = STRLIST_INIT;
+        uint64_t bytes = 0;
+
+        (void) fs_list_dir(HUGE_PAGES, &pools);
+        VEC_EACH (pool, &pools) {
+                const uint64_t kib = strtoull(str_skip(*pool, "hugepages-") ?: "0", NULL, 10);
+                AUTO(freep) char *path = NULL, *text = NULL;
+
+                if ((kib == wanted_kib || wanted_kib == 0 || xml_next(xml_child(pages, "page")->next, "page")) &&
+                    str_printf(&path, HUGE_PAGES "/%s/free_hugepages", *pool) >= 0 &&
+                    fs_read_file(path, 4096, &text, NULL) >= 0)
+                        bytes += strtoull(text, NULL, 10) * kib * 1024;
+        }
+        return bytes;
+}
+
 /* Huge pages are reserved apart from the available memory. */
 static int check_memory(const xmlNode *root, json_object *needs, struct storaged_error *err)
 {
-        const char *key = xml_child(xml_child(root, "memoryBacking"), "hugepages") ? "Hugetlb:" : "MemAvailable:";
-        unsigned long long needed = json_get_uint(needs, "memory", 0), available;
-        AUTO(freep) char *text = NULL;
-        const char *line = fs_read_file("/proc/meminfo", 65536, &text, NULL) < 0 ? NULL : strstr(text, key);
+        const xmlNode *pages = xml_child(xml_child(root, "memoryBacking"), "hugepages");
+        unsigned long long needed = json_get_uint(needs, "memory", 0);
+        unsigned long long available = pages ? count_free_huge_pages(pages) : procfs_get_memory("MemAvailable:") ?: needed;
 
-        available = line ? strtoull(line + strlen(key), NULL, 10) * 1024 : needed;
         if (available >= needed)
                 return 0;
         return error_set(err, -ENOSPC, "it needs %llu MiB of memory, but only %llu MiB are available", needed >> 20,
@@ -275,7 +297,7 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
 typedef struct Host {
         const char *top;
         json_object *inactive; /* the directories of storages that are not mounted, or don't answer */
-        bool runs_guest;       /* so its ports are taken */
+        bool runs_guest;       /* so its ports and huge pages are taken */
 } Host;
 
 /* What a link leads to may appear only when its volume is activated. The lookup does not hang on a dead mount. */
@@ -435,7 +457,7 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
             !str_eq(xml_get(cpu, "check"), "none"))
                 r = add_element(args, "cpu", cpu);
-        if (r >= 0 && xml_child(xml_child(domain, "memoryBacking"), "hugepages"))
+        if (r >= 0 && !h.runs_guest && xml_child(xml_child(domain, "memoryBacking"), "hugepages"))
                 r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
         if (r >= 0)
                 r = check_uuid(connection, domain, err);
