@@ -43,6 +43,7 @@ typedef struct Run {
         char previous_error[sizeof(((ProcResult *) NULL)->last_error)];
         uint64_t deadline, next_cancel, kill_at; /* usec; UINT64_MAX: never */
         int verdict;                             /* why it was terminated, or 0 */
+        bool has_lost_writes;
 } Run;
 
 void proc_result_deinit(ProcResult *r)
@@ -270,6 +271,8 @@ static void take_stderr_line(Run *run)
         for (size_t i = 0; i < n; i++)
                 run->last_error[i] = (unsigned char) l->text[i] < 0x20 || l->text[i] == 0x7f ? ' ' : l->text[i];
         run->last_error[n] = '\0';
+        /* qemu-img writes the last tables of an image when it closes it, and exits with 0 even if that fails. */
+        run->has_lost_writes |= str_skip(run->last_error, "qemu-img: Failed to flush") != NULL;
         l->len = 0;
 }
 
@@ -489,7 +492,7 @@ int proc_run(const ProcSpec *spec, ProcResult *ret, struct storaged_error *err)
                 return error_of_verdict(&run, err);
         }
 
-        *ret = (ProcResult) { .status = status, .out_len = run.out.len };
+        *ret = (ProcResult) { .status = status ?: run.has_lost_writes, .out_len = run.out.len };
         memcpy(ret->last_error, run.last_error, sizeof(ret->last_error));
         memcpy(ret->previous_error, run.previous_error, sizeof(ret->previous_error));
         ret->out = strbuf_take(&run.out);

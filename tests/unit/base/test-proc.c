@@ -72,6 +72,21 @@ static void silent_program(void **state)
         assert_string_equal(r.last_error, "");
 }
 
+static void image_that_was_not_flushed(void **state)
+{
+        AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
+        ProcSpec spec = shell(SH("f=$(mktemp) && trap 'rm $f' EXIT && "
+                                 "qemu-img create -q -f qcow2 -o preallocation=metadata $f 1M && "
+                                 "qemu-img convert -n -t writeback --image-opts driver=null-co,size=1M,read-zeroes=on "
+                                 "-S 0 --target-image-opts driver=qcow2,file.driver=blkdebug,file.image.filename=$f,"
+                                 "file.inject-error.0.event=flush_to_disk,file.inject-error.0.iotype=flush"));
+
+        (void) state;
+        assert_int_equal(run(&spec, &r), 0);
+        assert_int_not_equal(r.status, 0);
+        assert_non_null(strstr(r.last_error, "Input/output error"));
+}
+
 static void arguments_are_not_shell_expanded(void **state)
 {
         AUTO(proc_result_deinit) ProcResult r = PROC_RESULT_INIT;
@@ -351,6 +366,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(output_and_status),
                 cmocka_unit_test(silent_program),
+                cmocka_unit_test(image_that_was_not_flushed),
                 cmocka_unit_test(arguments_are_not_shell_expanded),
                 cmocka_unit_test(large_stdout_and_stderr),
                 cmocka_unit_test(too_much_output),
