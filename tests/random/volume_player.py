@@ -79,7 +79,7 @@ class VolumePlayer:
             request = {"write": f"write -P {value}", "zero": "write -z", "trim": "discard"}[step.verb]
             self.open(n, v, f"qemu-io -d unmap -f {self.kind.format} -c '{request} {first * BLOCK} {count * BLOCK}' -c flush \"$path\" > /dev/null")
         elif step.verb == "stream":
-            self.send(n, volid, new.vmid, "--with-snapshots 1" * (self.kind.stream != "raw+size"))
+            self.send(n, volid, new.vmid, self.kind.stream, "--with-snapshots 1" * (self.kind.stream != "raw+size"))
         elif step.verb == "increment":
             self.send_increment(n, v, step)
         elif step.verb != "verify":
@@ -99,18 +99,20 @@ class VolumePlayer:
             return f"one:{vmid}/vm-{vmid}-disk-0.qcow2"
         return f"one:vm-{vmid}-disk-0" + ".qcow2" * (self.kind.format == "qcow2")
 
-    def send(self, n, volid, vmid, options):
-        stream, file, target = self.kind.stream, f"{self.w.site.scratch}/stream", self.new_id(vmid)
-        self.w.sh(n, f"rm -f {file}; pvesm export {volid} {stream} {file} {options} && pvesm import {target} {stream} {file} {options}")
-        return target
+    def send(self, n, volid, vmid, stream, options):
+        file = f"{self.w.site.scratch}/stream"
+        self.w.sh(n, f"rm -f {file}; pvesm export {volid} {stream} {file} {options} && "
+                     f"pvesm import {self.new_id(vmid)} {stream} {file} {options * (stream != 'raw+size')}")
 
     def send_increment(self, n, v, step):
         """A replica gets the snapshot, and then the later snapshots and changes. It is compared at once, and freed."""
         if self.kind.stream != "rbd+size":
             raise Refused("this type has no incremental streams")
         try:
-            self.ids[SCRATCH_VMID] = self.send(n, self.ids[v.vmid], SCRATCH_VMID, f"--snapshot {step.name}")
-            self.send(n, self.ids[v.vmid], SCRATCH_VMID, f"--base {step.name} --with-snapshots 1")
+            self.ids[SCRATCH_VMID] = self.new_id(SCRATCH_VMID)
+            self.send(n, self.ids[v.vmid], SCRATCH_VMID, "raw+size", f"--snapshot {step.name}")
+            self.w.sh(n, f"pvesm snapshot add {self.ids[SCRATCH_VMID]} {step.name}")
+            self.send(n, self.ids[v.vmid], SCRATCH_VMID, "rbd+size", f"--base {step.name} --with-snapshots 1")
             if not step.crash:
                 self.check(n, v.but(vmid=SCRATCH_VMID).keeping(v.names[v.names.index(step.name):]), with_snapshots=True)
         finally:
