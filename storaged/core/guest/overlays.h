@@ -8,27 +8,5 @@
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err);
 /* Only those in the directory of that volume, where libvirt puts them. */
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err);
-
-/* What is known of a guest that last ran on another node. Times are seconds since 1970. */
-typedef struct KnownLayers {
-        uint64_t time_s;        /* when the definition was last current */
-        const StrList *scratch; /* of a backup */
-        const StrList *mirrors; /* HaProfile.mirrors */
-        bool are_bases_idle;    /* no block job was writing to them */
-        uint64_t published_s;   /* until when its node was publishing every change; 0: not known */
-        uint64_t lost_s;        /* when that node was lost; 0: it was not, so only overlays and bases are looked for */
-        const char *override;   /* how an administrator says that the definition is right */
-} KnownLayers;
-
-/*
- * Pure. Fails unless the disk, or found["overlay"], has the newest data. `found`: see helpers/guest/layers.h. Nothing
- * newer may have been found. And the guest's node was publishing until it was lost, or the disk was being written until
- * then, or the search was complete. -ENOTUNIQ: only an administrator can tell.
- */
-int overlays_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
-                   struct storaged_error *err);
-/* Searches, and judges each disk. `tops` gets {SLOT: the overlay on which it has to continue}. */
-int job_find_newer_overlays(Job *j, const Guest *g, const KnownLayers *known, json_object *tops,
-                            struct storaged_error *err);
 /* Pure. Borrowed, or NULL. */
 const Need *overlays_get(const Inventory *v, const char *volid);

@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/guest/definitions.h"
-#include "core/guest/overlays.h"
+#include "core/guest/newest.h"
 #include "core/guest/portable.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
@@ -121,12 +121,11 @@ static int take_disks(Job *j, const Guest *g, struct storaged_error *err)
         if (r >= 0 && !has_lease)
                 r = node_check_gone(job_get_core(j), g->node, err);
         if (r >= 0)
-                r = job_find_newer_overlays(j, &p.guest,
-                                            &(KnownLayers) { o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT,
-                                                             &STRLIST_INIT,
-                                                             .lost_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
-                                                             .override = "define it by hand" },
-                                            tops, err);
+                r = job_newest_find(j, &p.guest,
+                                    &(KnownLayers) { o.published.mtime_ns / 1000 / USEC_PER_SEC, &STRLIST_INIT,
+                                                     &STRLIST_INIT, .lost_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
+                                                     .override = "define it by hand" },
+                                    tops, err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
         return error_set(err, -ESTALE, "it has overlays that its published definition lacks: define it by hand, on %s",

@@ -390,10 +390,13 @@ static int examine(const Search *s, const char *path, const struct statx *st)
         return is_recent && may_be_copy(s, path, st) ? json_push_unique(s->copies, path) : 0;
 }
 
-/* No file is younger than its directory, and one with two links has no subdirectories. */
-static bool may_have_news(const Search *s, const struct statx *dir)
+/* No file is younger than its directory. One with two links has no subdirectories, if the file system counts them. */
+static bool may_have_news(const Search *s, const char *parent, const struct statx *dir)
 {
-        return dir->stx_nlink != 2 || (uint64_t) dir->stx_mtime.tv_sec >= s->born_s;
+        struct statx above;
+
+        return dir->stx_nlink != 2 || (uint64_t) dir->stx_mtime.tv_sec >= s->born_s || look(parent, &above) < 0 ||
+               above.stx_nlink <= 2;
 }
 
 /* It goes on after a failure, and returns the first. -ETIMEDOUT: at the deadline. */
@@ -415,7 +418,7 @@ static int search_directory(const Search *s, const char *dir, unsigned levels)
                 n = str_printf(&path, "%s/%s", dir, *name) ?: look(path, &st);
                 if (n >= 0 && S_ISREG(st.stx_mode))
                         n = examine(s, path, &st);
-                else if (n >= 0 && S_ISDIR(st.stx_mode) && levels > 0 && may_have_news(s, &st))
+                else if (n >= 0 && S_ISDIR(st.stx_mode) && levels > 0 && may_have_news(s, dir, &st))
                         n = search_directory(s, path, levels - 1);
                 r = r ?: n == -ENOENT || n == -EACCES ? 0 : n;
         }

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "core/guest/overlays.h"
+#include "core/guest/newest.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/disks.h"
 #include "core/ha/store/identity.h"
@@ -204,7 +204,7 @@ static const char *judge(uint64_t published_s, const StrList *mirrors, const cha
         const Need disk = { .slot = "vda", .volid = "filer:1/a.raw", .path = "/filer/a.raw" };
         AUTO_JSON *o = json_tokener_parse(found);
 
-        return overlays_judge(&disk, &known, o, "n2", &err) < 0 ? err.text : "";
+        return newest_judge(&disk, &known, o, "n2", &err) < 0 ? err.text : "";
 }
 
 static void a_start_needs_evidence_that_the_disk_is_the_newest(void **state)

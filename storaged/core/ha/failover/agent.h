@@ -6,7 +6,7 @@
 
 extern const Duty ha_agent_duty;
 
-/* Tells migrations which guests HA has. */
+/* Tells migrations which guests HA has, and the signs of life whether they are published. */
 void ha_agent_open(void);
 /* After the jobs have ended. */
 void ha_agent_end(Core *c);

@@ -14,6 +14,7 @@
 #define FIT_USEC (300 * USEC_PER_SEC)
 #define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* nothing announces that libvirtd hangs, or that a file is gone */
 #define UNFIT_USEC (10 * USEC_PER_SEC)
+#define DOUBLINGS_MAX 3u
 
 const char *ha_fitness_get_obstacle(const Resident *r)
 {
@@ -35,7 +36,8 @@ void ha_fitness_note_failure(Resident *r, const char *why)
         if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has seen it */
                 return;
         (void) str_set(&r->unfit, why);
-        r->fit_due_usec = r->unfit_until_usec = now_usec() + UNFIT_USEC;
+        r->fit_due_usec = r->unfit_until_usec = now_usec() + (UNFIT_USEC << MIN(r->n_unfit_starts, DOUBLINGS_MAX));
+        r->n_unfit_starts++;
         duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
 }
 

@@ -9,7 +9,6 @@
 #include "core/fencing/locks.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/upkeep.h"
-#include "core/ha/failover/agent.h"
 #include "core/ha/failover/beats.h"
 #include "core/ha/failover/manager.h"
 #include "core/ha/store/store.h"
@@ -31,6 +30,13 @@ typedef struct HaPresence {
         uint64_t alive;       /* a bit for each member, to notice changes */
         uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
 } HaPresence;
+
+static bool (*is_behind)(const Core *c);
+
+void ha_presence_open(bool (*check)(const Core *c))
+{
+        is_behind = check;
+}
 
 void ha_presence_close(Core *c)
 {
@@ -213,7 +219,7 @@ static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
         if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
             json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
             json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 ||
-            (ha_agent_is_behind(c) && json_add_bool01(beat, "behind", true) < 0) || !heard)
+            ((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0) || !heard)
                 return error_oom(err);
         p->is_hearing = job_beats_exchange(j, &p->fd, beat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;

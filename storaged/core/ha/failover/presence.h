@@ -8,6 +8,8 @@
 
 extern const Duty ha_presence_duty;
 
+/* `check` tells whether this node has changes of its guests to publish. */
+void ha_presence_open(bool (*check)(const Core *c));
 void ha_presence_close(Core *c);
 bool ha_presence_is_alive(const Core *c, const char *node);
 /* The node's last sign of life, in seconds since 1970; 0: none. */

@@ -3,6 +3,7 @@
 #include "base/macro.h"
 #include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
+#include "core/ha/failover/presence.h"
 #include "core/ha/failover/resident.h"
 #include "core/ha/store/gate.h"
 #include "core/migration/migration.h"
@@ -135,4 +136,5 @@ void ha_agent_open(void)
         static const GuestManager manager = { has_guest, request_migration, admit_arrival };
 
         migration_set_manager(&manager);
+        ha_presence_open(ha_agent_is_behind);
 }

@@ -245,6 +245,7 @@ static int track(Resident *r, pid_t pid, struct storaged_error *err)
         (void) sd_event_source_set_io_fd_own(r->end, true);
         (void) TAKE_FD(fd);
         r->pid = pid;
+        r->n_unfit_starts = 0;
         /* A guest that an earlier storaged has reported as running has not just started. */
         r->started_usec = !r->is_known && r->outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
         return 0;

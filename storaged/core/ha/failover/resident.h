@@ -48,6 +48,7 @@ typedef struct Resident {
 
         char *unfit;               /* why it would not start here; or NULL */
         uint64_t unfit_until_usec; /* a start has shown that, whatever a check says */
+        unsigned n_unfit_starts;   /* since it last ran here; each doubles that pause */
         uint64_t fit_due_usec;     /* when that is checked again */
 
         /* The answer to the last order. */

@@ -8,7 +8,7 @@
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
-#include "core/guest/overlays.h"
+#include "core/guest/newest.h"
 #include "core/guest/portable.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
@@ -176,7 +176,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, stru
 
         known.are_bases_idle = profile.confirmed_s > 0 && (!profile.has_block_job || profile.has_idle_bases);
         if (r >= 0)
-                r = tops ? job_find_newer_overlays(j, &p.guest, &known, tops, err) : error_oom(err);
+                r = tops ? job_newest_find(j, &p.guest, &known, tops, err) : error_oom(err);
         if (r < 0 || json_object_object_length(tops) == 0)
                 return r;
         json_object_object_foreach (tops, slot, path)

@@ -118,7 +118,7 @@ typedef struct HaRecord {
         int home;       /* the node that it left for maintenance */
         uint64_t boots; /* the owner's, when the order was given: a start order ends with that boot */
         int origin;     /* the node from which it has failed over, until it runs again */
-        /* Until it runs again, what its last node may have failed to publish: see KnownLayers in guest/overlays.h. */
+        /* Until it runs again, what its last node may have failed to publish: see KnownLayers in guest/newest.h. */
         uint64_t published_s, lost_s;
         HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
         HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
