@@ -27,6 +27,7 @@
 
 #define APPLY_TIMEOUT_USEC (90 * USEC_PER_SEC)
 #define WAIT_USEC (15 * USEC_PER_SEC)
+#define RETRY_USEC (2 * USEC_PER_SEC)
 
 typedef struct Seen {
         FsSeen files[2];
@@ -61,6 +62,12 @@ static int look(const MultipathConfig *m, Seen *ret)
                 return r;
         *ret = seen;
         return seen.files[0].inode != 0 || seen.files[1].inode != 0;
+}
+
+/* A busy cluster directory may not answer in time, and no event tells when it does. */
+static void look_again(MultipathConfig *m)
+{
+        duty_want(m->core, &multipath_config_duty, RETRY_USEC);
 }
 
 static void apply(MultipathConfig *m);
@@ -161,6 +168,10 @@ static void apply(MultipathConfig *m)
                 if (read_text(m, i, texts[i], &err) < 0) {
                         (void) snprintf(m->error, sizeof(m->error), "%s", err.text);
                         log_error("multipath: %s", err.text);
+                        if (err.code == -ETIMEDOUT) {
+                                m->seen = (Seen) { 0 };
+                                look_again(m);
+                        }
                         answer_waiters(m);
                         return;
                 }
@@ -182,6 +193,8 @@ void multipath_config_freshen(Core *c)
         if (!m)
                 return;
         r = look(m, &now);
+        if (r < 0)
+                look_again(m);
         if (r < 0 || (r == 0 && record_exists(&c->paths, RECORD_MULTIPATH_APPLIED, NULL) <= 0))
                 return;
         if (memcmp(&now, &m->seen, sizeof(now)) == 0 && (m->result || m->error[0] || m->is_applying))
@@ -206,8 +219,19 @@ static void on_file(Core *c, const DutyEvent *e)
                 apply(m);
 }
 
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data, (void) err;
+        multipath_config_freshen(job_get_core(j));
+        return 0;
+}
+
 /* Also at the start: another release may have written the drop-ins, and the next boot reads them before we run. */
-const Duty multipath_config_duty = { .wake_on = DUTY_ON_READY, .files = DUTY_FILES("multipath*"), .on_event = on_file };
+const Duty multipath_config_duty = { .name = "multipath",
+                                     .wake_on = DUTY_ON_READY,
+                                     .files = DUTY_FILES("multipath*"),
+                                     .on_event = on_file,
+                                     .run = run };
 
 static int on_waited(sd_event_source *source, uint64_t usec, void *userdata)
 {

@@ -234,6 +234,17 @@ class Config(DaemonTest):
     def state(self):
         return self.d.get("/nodes/localhost/multipath")
 
+    def test_a_file_that_cannot_be_seen_at_the_start_is_applied_later(self):
+        """A loop of links stands for a cluster directory that is slow. No event announces the end of either."""
+        self.d.stop()
+        target = self.tmp + "/elsewhere"
+        os.symlink(target, target)
+        os.symlink(target, self.root + "/etc/pve/multipath.cfg")
+        self.start_daemon()
+        self.write("../../new.cfg", "wwid: 3600a\n")
+        os.replace(self.root + "/new.cfg", target)
+        wait_until(lambda: "3600a" in (self.conf() or ""), "the drop-in")
+
     def test_allowed_luns_get_a_drop_in_and_lose_it(self):
         self.assertIsNone(self.conf())
         said = self.d.pvesm("lun", "allow", "3600a", "--alias", "data1")
