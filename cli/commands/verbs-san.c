@@ -54,7 +54,7 @@ static const Param lun_remove_params[] = {
 #define P_LOCKING                         \
         { .name = "locking",              \
           .complete = "sanlock dlm none", \
-          .text = "Lock manager; default: the one that the nodes run." }
+          .text = "Lock manager; we recommend 'none'. Default: the one that the nodes run, if any." }
 
 static const Param create_vg_params[] = { P_WWID, P_VGNAME(PARAM_REQUIRED), P_LOCKING, P_WIPE, P_PATHS, P_END };
 

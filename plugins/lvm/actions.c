@@ -33,10 +33,12 @@
 #include "lvm/locks/locks.h"
 #include "lvm/room.h"
 #include "lvm/thin.h"
+#include "wire/json-rows.h"
 
 /* Enough for more than 10000 volumes: each needs about 700 bytes, and there are always two copies. */
 #define METADATA_SIZE "16m"
 #define WIPES_MAX 16
+#define SHARED_TAG "storaged-shared" /* of a group without a lock manager that is meant for several nodes */
 
 typedef struct Act {
         const struct storaged_host *host;
@@ -173,7 +175,8 @@ static int need_locks(Act *a)
 static int vg_create(Act *a)
 {
         const char *device = NULL;
-        bool is_shared = strcmp(locking(a), "none") != 0;
+        const char *tag = storaged_config_get_bool(a->args, "shared") ? "--addtag " SHARED_TAG : "";
+        bool has_locks = strcmp(locking(a), "none") != 0;
         int r = device_arg(a, &device);
 
         if (r == 0)
@@ -186,7 +189,7 @@ static int vg_create(Act *a)
                 (void) locks_leave_dlm(a->vg);
         r = lvm_cmd(&a->cmd, "create the volume group", a->err,
                     "vgcreate -qq %s%s --metadatasize " METADATA_SIZE " --setautoactivation n %s %s",
-                    is_shared ? "--locktype " : "", is_shared ? locking(a) : "", a->vg, device);
+                    has_locks ? "--locktype " : "", has_locks ? locking(a) : tag, a->vg, device);
         if (r == 0)
                 guard_follow(a->host, device, true);
         return r;
@@ -323,7 +326,11 @@ static int vg_convert(Act *a)
 
         if (r == 0)
                 r = refresh(a, &v);
-        return r < 0 ? r : locks_convert_vg(a->host, &a->cmd, a->vg, v.lock_type, locking(a), a->err);
+        if (r == 0)
+                r = locks_convert_vg(a->host, &a->cmd, a->vg, v.lock_type, locking(a), a->err);
+        if (r < 0 || !storaged_config_get_bool(a->args, "shared"))
+                return r;
+        return lvm_cmd(&a->cmd, "convert the volume group", a->err, "vgchange -y --addtag " SHARED_TAG " %s", a->vg);
 }
 
 static int add_active(void *userdata, const char *lv, const DmDevice *d)
@@ -371,6 +378,15 @@ static int vg_info(Act *a)
         return 0;
 }
 
+static bool has_shared_tag(Act *a)
+{
+        AUTO_JSON *report = NULL;
+
+        (void) lvm_cmd_report(&a->cmd, "read its volume group", &report, NULL,
+                              "vgs --reportformat json -o vg_name -S vg_tags={" SHARED_TAG "} %s", a->vg);
+        return json_count_rows(json_get(json_get_row(json_get(report, "report"), 0), "vg")) > 0;
+}
+
 static int sharing(Act *a)
 {
         Vg v = { 0 };
@@ -383,6 +399,8 @@ static int sharing(Act *a)
                 json_object_object_add(a->answer, "id", json_object_new_string(v.uuid));
                 if (vg_is_shared(&v))
                         json_object_object_add(a->answer, "locking", json_object_new_string(v.lock_type));
+                else if (has_shared_tag(a))
+                        json_object_object_add(a->answer, "shared", json_object_new_int(1));
                 for (size_t i = 0; i < v.n_lvs; i++)
                         if (thin_is(&v.lvs[i]))
                                 json_object_object_add(a->answer, "thin", json_object_new_int(1));
@@ -551,6 +569,11 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
           .max = 2000,                       \
           .description = "This node's host id for sanlock." }
 
+#define P_SHARED                             \
+        { .name = "shared",                  \
+          .type = STORAGED_PROPERTY_BOOLEAN, \
+          .description = "Several nodes are to use the group without a lock manager." }
+
 static const struct storaged_property p_vg[] = { P_VG, { 0 } };
 static const struct storaged_property p_vg_host[] = { P_VG, P_HOST_ID, P_DEVICE_IF(0), { 0 } };
 #define P_VG_MAYBE                          \
@@ -560,8 +583,8 @@ static const struct storaged_property p_vg_host[] = { P_VG, P_HOST_ID, P_DEVICE_
           .max_length = 127,                \
           .description = "Also check whether this volume group exists." }
 static const struct storaged_property p_locking[] = { P_VG_MAYBE, P_LOCKING, { 0 } };
-static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST_ID, { 0 } };
-static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, { 0 } };
+static const struct storaged_property p_vg_locking[] = { P_VG, P_LOCKING, P_HOST_ID, P_SHARED, { 0 } };
+static const struct storaged_property p_create[] = { P_VG, P_DEVICE, P_LOCKING, P_HOST_ID, P_WIPE, P_SHARED, { 0 } };
 static const struct storaged_property p_extend[] = { P_VG, P_DEVICE, P_WIPE, { 0 } };
 static const struct storaged_property p_device[] = { P_VG, P_DEVICE, { 0 } };
 static const struct storaged_property p_node[] = { { .name = "node-id",

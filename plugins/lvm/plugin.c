@@ -223,6 +223,44 @@ static int find_unshared(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
+static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        char summary[512], action[320] = "activate its volumes and change the group only through storaged";
+        struct storaged_finding f = {
+                .size = sizeof(f), .code = "VG_NOT_SHARED", .severity = "info", .summary = summary, .action = action
+        };
+
+        (void) snprintf(summary, sizeof(summary),
+                        "volume group %s has no lock manager: storaged's leases keep two nodes from activating the "
+                        "same volume, but LVM's own commands bypass them",
+                        l->vg);
+        if (!l->is_shared)
+                (void) snprintf(action, sizeof(action), "if several nodes see the LUN, run `pvesm set %s --shared 1`",
+                                l->storage);
+        return fn(userdata, &f);
+}
+
+/* What each one does to guests in a site's routine: docs/decisions/0079-no-lock-manager.md. */
+static int tell_of_locks(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        char summary[512], action[320];
+        struct storaged_finding f = {
+                .size = sizeof(f), .code = "VG_LOCK_MANAGER", .severity = "info", .summary = summary, .action = action
+        };
+
+        (void) snprintf(summary, sizeof(summary),
+                        l->cmd.uses_sanlock ? "volume group %s uses sanlock: if the SAN is away for more than a "
+                                              "minute, its guests can lose their disks until they are restarted"
+                                            : "volume group %s uses DLM: after an outage of the cluster network, nodes "
+                                              "must reboot, and Corosync can't be upgraded while guests run",
+                        l->vg);
+        (void) snprintf(action, sizeof(action),
+                        "stop its guests and run `pvesm vg convert %s --locking none`, or move their disks to a new "
+                        "group with `pvesm move`",
+                        l->vg);
+        return fn(userdata, &f);
+}
+
 static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -230,16 +268,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
         struct storaged_finding f = { .size = sizeof(f), .summary = summary };
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
-        if (r == 0 && !vg_is_shared(&l->state)) {
-                (void) snprintf(summary, sizeof(summary),
-                                "volume group %s is not shared: storaged's leases keep two nodes from activating the "
-                                "same volume, but LVM's own commands bypass them",
-                                l->vg);
-                f.code = "VG_NOT_SHARED";
-                f.severity = "info";
-                f.action = "if several nodes see the LUN, deactivate all volumes and run `pvesm vg convert`";
-                r = fn(userdata, &f);
-        }
+        if (r == 0)
+                r = vg_is_shared(&l->state) ? tell_of_locks(l, fn, userdata) : tell_of_leases(l, fn, userdata);
         if (r == 0)
                 r = find_unshared(l, fn, userdata);
         if (r == 0)

@@ -215,7 +215,6 @@ const MessageCode message_codes[] = {
         { "DO_RENAME_FILE", "rename the file with mv, and correct the guests that name it" },
         { "DO_LIFT_PROTECTION", "lift the protection on the array" },
         { "DO_START_VG", "run `pvesm vg start` to set it on all nodes" },
-        { "DO_CONVERT_VG", "if several nodes see the LUN, deactivate all volumes and run `pvesm vg convert`" },
         { "DO_END_AUTOACTIVATION", "`pvesm repair` turns this off; storaged activates volumes where their guests run" },
         { "DO_FREE_METADATA",
           "remove volumes; create new volume groups with `pvesm vg add`, which reserves more space for metadata" },

@@ -124,7 +124,7 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
         { .name = "locking",  \
           .type = PARAM_ENUM, \
           .values = lockings, \
-          .description = "The lock manager; by default the one that the nodes run." }
+          .description = "The lock manager; we recommend 'none'. By default the one that the nodes run, if any." }
 #define P_WIPE                                                                                                        \
         { .name = "force", .type = PARAM_BOOLEAN, .description = "With wipe-signature: erase the data on the LUN." }, \
                 { .name = "wipe-signature",                                                                           \

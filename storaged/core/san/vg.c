@@ -28,6 +28,7 @@
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
+#define LOCKD_SOCKET "/run/lvm/lvmlockd.socket"
 #define SANLOCK_VOLUME_MIB 256u /* the least that LVM gives the volume with the leases */
 
 struct Vg {
@@ -131,7 +132,9 @@ const char *vg_get_default_locking(const Core *c)
         size_t n = 0;
 
         (void) membership_get_members(c->members, &n);
-        return n < 2 ? "none" : access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock";
+        if (n < 2 || access(LOCKD_SOCKET, F_OK) < 0)
+                return "none";
+        return access("/sys/kernel/dlm", F_OK) == 0 ? "dlm" : "sanlock";
 }
 
 /* LVM has one global lock, so all groups need the same lock manager. */
@@ -347,6 +350,7 @@ static int change(Job *j, const Vg *v, size_t i, const char *action, const char 
                   struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
+        bool is_shared = str_eq(locking, "none") && str_eq(v->locking, "none") && v->nodes.n + v->absent.n > 1;
         char id[16];
         JobAction a = { .action = action,
                         .node = v->nodes.items[i],
@@ -354,6 +358,7 @@ static int change(Job *j, const Vg *v, size_t i, const char *action, const char 
                                   { "device", v->devices[i] },
                                   { "host-id", v->host_ids[i] && !str_eq(action, "lock-stop") ? id : NULL },
                                   { "locking", locking },
+                                  { "shared", is_shared ? "1" : NULL },
                                   { "wipe-signature", wipe } } };
         int r;
 

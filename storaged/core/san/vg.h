@@ -48,7 +48,7 @@ int job_vg_start_new(Job *j, Vg *v, struct storaged_error *err);
 
 /* vg-accept.c: records the group that this node sees for these storages, whose locks the job has. */
 int job_vg_accept(Job *j, const VgCall *call, const StrList *storages, struct storaged_error *err);
-/* The lock manager that a cluster has; for a single node "none". */
+/* "none", unless this node is in a cluster and runs lvmlockd: then the lock manager that it has. */
 const char *vg_get_default_locking(const Core *c);
 
 /* All zero: none. */

@@ -205,7 +205,7 @@ static int make_shared(Edit *e, struct storaged_error *err)
         return make_text(e, err);
 }
 
-/* Makes a new storage with locks shared. Other changes of an old one leave that to doctor. */
+/* Makes a new storage shared if it is meant to be. Other changes of an old one leave that to doctor. */
 static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(e->after, e->id);
@@ -214,10 +214,10 @@ static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
         if (!s || s->is_shared || (e->kind == EDIT_UPDATE && !edit_touches(e, "shared") && !edit_touches(e, "nodes")))
                 return 0;
         r = job_ask_sharing(j, s, &e->sharing, err);
-        if (r < 0 || !e->sharing.locking[0])
+        if (r < 0 || !e->sharing.is_meant)
                 return r;
         if (edit_touches(e, "shared"))
-                return sharing_refuse(&e->sharing, e->id, err);
+                return e->sharing.locking[0] ? sharing_refuse(&e->sharing, e->id, err) : 0;
         return e->kind == EDIT_UPDATE ? 0 : make_shared(e, err);
 }
 
@@ -591,9 +591,9 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
                 return r;
         s = config_find(e->after, e->id);
         r = job_ask_sharing(j, s, &e->sharing, err);
-        if (r < 0 || !(e->sharing.locking[0] || storage_is_thin(s)))
+        if (r < 0 || !(e->sharing.is_meant || storage_is_thin(s)))
                 return r;
-        if (!s->is_shared && (e->sharing.locking[0] || e->sharing.is_reached_twice))
+        if (!s->is_shared && (e->sharing.is_meant || e->sharing.is_reached_twice))
                 r = make_shared(e, err);
         if (r >= 0)
                 r = check(j, e, err);

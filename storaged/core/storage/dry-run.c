@@ -195,14 +195,16 @@ static int check_by_plugin(Job *j, const DryRun *t, struct storaged_error *err)
         return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
 }
 
-/* As when it is added: a storage with locks becomes shared, unless the caller objects. */
+/* As when it is added: a storage that is meant to be shared becomes so, unless the caller objects. */
 static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
 {
         int r = t->storage->is_shared ? 0 : job_ask_sharing(j, t->storage, &t->sharing, err);
 
-        if (r < 0 || !t->sharing.locking[0])
+        if (r < 0 || !t->sharing.is_meant || (!t->sharing.locking[0] && storage_config_get(t->storage, "shared")))
                 return r;
-        if (json_add_string(t->verdict, "locking", t->sharing.locking) < 0)
+        if (!t->sharing.locking[0]) /* it would be about a storage that is not shared */
+                t->sharing.warning[0] = '\0';
+        if (json_add_string(t->verdict, "locking", t->sharing.locking[0] ? t->sharing.locking : "none") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (!storage_config_get(t->storage, "shared"))
                 return 0;
@@ -289,7 +291,7 @@ static void compare(const DryRun *t, const NodeAnswer *reference, const NodeAnsw
         (void) json_add_string(dry_run_result_get_node(t->verdict, reference->node), "identity", "same");
         (void) json_add_string(row, "identity", is_same ? "same" : "differs");
         (void) json_add_bool01(t->verdict, "shared", is_same && json_get_bool(t->verdict, "shared", true));
-        if (is_same || !(t->storage->is_shared || t->sharing.locking[0]))
+        if (is_same || !(t->storage->is_shared || json_get(t->verdict, "locking")))
                 return;
         (void) snprintf(text, sizeof(text), "it reaches other data than node '%s'", reference->node);
         dry_run_result_refuse_node(row, text, "compare the nodes: cabling, exports, host names, monitors");

@@ -76,6 +76,7 @@ void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
 
                 s.is_known |= a->data != NULL;
                 s.is_reached_twice |= same != NULL;
+                s.is_meant |= locking || json_get_bool(a->data, "shared", false);
                 if (locking)
                         (void) snprintf(s.locking, sizeof(s.locking), "%s", locking);
                 if (same && !s.warning[0])

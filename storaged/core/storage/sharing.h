@@ -11,6 +11,7 @@
 typedef struct Sharing {
         bool is_known;         /* at least one node has reached the storage */
         bool is_reached_twice; /* two nodes see the same id */
+        bool is_meant;         /* it has locks, or was made for several nodes */
         char locking[32];      /* the lock manager through which nodes share it; "": none */
         char warning[512];     /* for a storage without `shared` and without locks; or "" */
 } Sharing;

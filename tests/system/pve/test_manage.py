@@ -267,6 +267,15 @@ class Groups(Pve):
         self.d.pvesm("unmanage", "ibm")
         self.assertFalse(is_managed(self.d, "ibm"))
 
+    @pveplugin.needs_perl()
+    def test_proxmox_adds_a_group_that_was_made_for_a_cluster_as_shared_and_managed(self):
+        install_plugin(self.root)
+        self.lockd.group("san", locks="none")
+        self.lockd.lvm("vgchange", "--addtag", "storaged-shared", "san")
+        self.assertEqual((self.add_as_proxmox("san"), is_managed(self.d, "san")), (1, True))
+        self.d.pvesm("set", "san", "--shared", 0)
+        self.assertFalse(self.local.exists())
+
     def test_a_storage_that_proxmox_has_added(self):
         install_plugin(self.root)
         self.write_config("lvm: ibm\n\tvgname ibm\n")

@@ -33,6 +33,12 @@ class OneNode(DaemonTest):
         super().setUp()
         self.start_daemon(env=make_groups(self).env)
 
+    def test_doctor_names_the_risk_of_a_lock_manager(self):
+        self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm")
+        self.d.settled("ibm", "active")
+        (row,) = (r for r in self.d.get("/nodes/localhost/doctor") if r["code"] == "VG_LOCK_MANAGER")
+        self.assertRegex(f"{row['summary']} {row['action']}", "uses DLM.*pvesm vg convert ibm --locking none")
+
     def test_locks_make_it_shared(self):
         self.assertEqual(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm").err, "")
         self.d.post("/storage", type="lvm", storage="off", vgname="ibm", disable=1, force=1)

@@ -99,6 +99,15 @@ static const struct {
 };
 #define N_WORKS (sizeof(works) / sizeof(works[0]))
 
+static void a_group_without_a_lock_manager_is_tagged_as_shared(void **state)
+{
+        (void) state;
+        set_call(VG_CREATE, "vg1");
+        call.locking = "none";
+        assert_string_equal(nodes_run(begin), "OK");
+        assert_non_null(strstr(play->calls.data, N1("vg-create device=/dev/n1 locking=none shared=1 vgname=vg1")));
+}
+
 static void a_writer_is_gone_only_with_proof(void **state)
 {
         (void) state;
@@ -300,6 +309,8 @@ static void query(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(a_group_without_a_lock_manager_is_tagged_as_shared, setup,
+                                                nodes_teardown),
                 cmocka_unit_test(a_writer_is_gone_only_with_proof),
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(other_lock_managers, setup, nodes_teardown),

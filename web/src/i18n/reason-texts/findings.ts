@@ -36,11 +36,6 @@ export const findings: ReasonTexts = {
     '运行 `pvesm vg start` 在所有节点上设置',
     'виконайте `pvesm vg start`, щоб задати це на всіх вузлах',
   ],
-  DO_CONVERT_VG: [
-    'sehen mehrere Knoten die LUN, alle Volumes deaktivieren und `pvesm vg convert` ausführen',
-    '如有多个节点可见该 LUN，请停用所有卷并运行 `pvesm vg convert`',
-    'якщо LUN бачать кілька вузлів, деактивуйте всі томи й виконайте `pvesm vg convert`',
-  ],
   DO_END_AUTOACTIVATION: [
     '`pvesm repair` schaltet das ab; storaged aktiviert Volumes dort, wo ihre Gäste laufen',
     '`pvesm repair` 可将其关闭；storaged 会在客户机运行处激活卷',
