@@ -38,6 +38,14 @@ uint64_t thin_reserve(const Lvm *l)
         return MIN(sum, l->state.bytes / 100 * RESERVE_PERCENT_MAX);
 }
 
+uint64_t thin_free_for_guests(const Lvm *l)
+{
+        for (const VgLv *lv = l->state.lvs; lv && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (str_skip(lv->name, "snap_") && thin_is(lv))
+                        return l->state.free - MIN(l->state.free, lvm_round_up(l, thin_reserve(l) / 2));
+        return l->state.free;
+}
+
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         uint64_t reserve = thin_reserve(l), needed = lvm_round_up(l, bytes);

@@ -11,8 +11,10 @@ static inline bool thin_is(const VgLv *lv)
 }
 /* The size at which the LV holds the full image, and stops growing. Its present size if it is not thin. */
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
-/* The free bytes that only running guests may take. */
+/* The free bytes that only running guests and merges may take. */
 uint64_t thin_reserve(const Lvm *l);
+/* The free bytes that guests may take. While there are thin snapshots, they leave half of the reserve to merges. */
+uint64_t thin_free_for_guests(const Lvm *l);
 /* -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* -ENOSPC if a new LV would take metadata that thin disks need for their next segments. */

@@ -35,6 +35,7 @@ const struct storaged_property grow_params[] = {
           .description = "The size that its logical volume should have, in bytes." },
         { .name = "uuid", .type = STORAGED_PROPERTY_STRING, .description = "The UUID that its device must have." },
         { .name = "for-guest", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use the reserve if necessary." },
+        { .name = "for-merge", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use all of the reserve." },
         { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The volume is being migrated." },
         { .name = "outgrown", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Exceed the size of a full image." },
         { .name = "unlocked",
@@ -188,7 +189,7 @@ typedef struct Growth {
         const char *name;
         DmDevice device;
         uint64_t bytes;
-        bool is_for_guest, is_shared, is_unlocked, is_outgrown;
+        bool is_for_guest, is_for_merge, is_shared, is_unlocked, is_outgrown;
 } Growth;
 
 static uint64_t get_new_size(const Growth *g, const VgLv *lv)
@@ -234,7 +235,7 @@ static int extend_at_once(const Growth *g, struct storaged_error *err)
         uint64_t bytes = lv ? get_new_size(g, lv) : 0;
 
         if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
-            l->state.free / PLENTY < bytes - g->device.bytes || !has_same_luns(&l->state))
+            thin_free_for_guests(l) / PLENTY < bytes - g->device.bytes || !has_same_luns(&l->state))
                 return -EAGAIN;
         l->state.free -= bytes - g->device.bytes;
         return extend(g, bytes, err);
@@ -245,7 +246,7 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         Lvm *l = g->l;
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
         const VgLv *lv = vg_find(&l->state, g->name);
-        uint64_t bytes;
+        uint64_t bytes, usable;
 
         if (r < 0 || (lv && !thin_is(lv)))
                 return r;
@@ -268,8 +269,13 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                 return thin_spare_reserve(l, g->name, bytes - lv->bytes, err) ?: extend(g, bytes, err);
         if (l->state.free == 0)
                 return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
-        return extend(g,
-                      lv->bytes + lvm_round_up(l, share_for_guest(bytes - lv->bytes, l->state.free, l->thin_step / 4)),
+        usable = g->is_for_merge ? l->state.free : thin_free_for_guests(l);
+        if (usable == 0)
+                return error_set(err, -ENOSPC,
+                                 "volume group \"%s\" is full: its last %" PRIu64
+                                 " MiB are kept for removing snapshots",
+                                 l->vg, l->state.free >> 20);
+        return extend(g, lv->bytes + lvm_round_up(l, share_for_guest(bytes - lv->bytes, usable, l->thin_step / 4)),
                       err);
 }
 
@@ -313,6 +319,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .name = vol.name,
                      .bytes = strtoull(storaged_config_get(args, "size") ?: "", NULL, 10),
                      .is_for_guest = storaged_config_get_bool(args, "for-guest"),
+                     .is_for_merge = storaged_config_get_bool(args, "for-merge"),
                      .is_shared = storaged_config_get_bool(args, "shared"),
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
@@ -320,6 +327,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         AUTO(closep) int lock = r < 0 ? r : thin_lock_size(l, g.name, true, err);
         uint64_t before;
 
+        g.is_for_guest |= g.is_for_merge;
         r = lock < 0 && lock != -ENOENT ? lock : dm_lookup(l->vg, g.name, &g.device, err);
         if (r < 0)
                 return r;

@@ -69,6 +69,13 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
 
         if (r != 0)
                 return r;
+        least = lvm_round_up(l, MIN(least, thin_limit(l, lv)));
+        if (least > lv->bytes + l->state.free)
+                return error_set(err, -ENOSPC,
+                                 "storage \"%s\": the merge into %s needs %" PRIu64
+                                 " MiB until it ends, but only %" PRIu64
+                                 " MiB are free; remove a smaller snapshot first, free volumes, or extend the group",
+                                 l->storage, name, (least - lv->bytes) >> 20, l->state.free >> 20);
         bytes = MAX(least, MIN(bytes, lv->bytes + l->state.free / 2));
         r = lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
         return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);

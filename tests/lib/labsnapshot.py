@@ -111,6 +111,9 @@ class Domain(Drive):
     def written(self):
         return int(self.virsh("domblkstat", "vda | grep wr_req").split()[-1])
 
+    def state(self):
+        return {"running": "running", "paused (I/O error)": "io-error"}.get(self.virsh("domstate", "--reason").replace(" (unpaused)", ""))
+
     def freeze(self):
         self.virsh("suspend")
         return self.written()

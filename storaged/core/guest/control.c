@@ -44,6 +44,8 @@ int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *er
 
         if (r < 0)
                 return r;
+        if (str_eq(status, "io-error"))
+                return RUN_STALLED;
         return str_eq(status, "running") ? RUN_RUNNING : str_eq(status, "paused") ? RUN_PAUSED : RUN_OTHER;
 }
 

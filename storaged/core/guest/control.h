@@ -25,8 +25,9 @@ typedef struct GuestControl {
 
 enum run_state {
         RUN_RUNNING,
-        RUN_PAUSED, /* on request */
-        RUN_OTHER,  /* it may continue without a request, or never */
+        RUN_PAUSED,  /* on request */
+        RUN_STALLED, /* by an I/O error: it is resumed when the storage is back, but not during somebody's turn */
+        RUN_OTHER,   /* it may continue without a request, or never */
 };
 
 /* Gives the turn up, and leaves the guest as it is. */

@@ -5,10 +5,12 @@
 #include <storaged/plugin.h>
 
 #include "base/fault.h"
+#include "base/log.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/job/record.h"
 #include "core/storage/action.h"
+#include "core/thin/extend.h"
 #include "wire/volname.h"
 
 #define LINK_ACTION "link-layers"
@@ -230,6 +232,24 @@ int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, st
         return change_ask(j, c, d, op, json_object_new_object(), NULL, err);
 }
 
+/*
+ * A disk is flushed before it is reopened. In a full group that fails if one of its tables lies beyond the end of the
+ * volume, and only this removal can end the guest's wait.
+ */
+static void make_room_to_flush(Job *j, Change *c, ChangeDisk *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(worker_freep) Worker *worker = NULL;
+        const ThinCall call = { &worker, d->storage, d->volname, .is_for_guest = true, .is_for_merge = true };
+        uint64_t size;
+
+        if (c->action != SNAPSHOT_REMOVE || !d->layers.is_thin ||
+            job_guest_get_state(j, &c->control, &why) != RUN_STALLED)
+                return;
+        if (change_read_open(j, c, d, &why) < 0 || job_thin_extend(j, &call, d->layers.written, &size, &why) < 0)
+                log_debug("%s", why.text); /* most flushes need no room */
+}
+
 int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
                   struct storaged_error *err)
 {
@@ -242,7 +262,10 @@ int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, js
         VEC_EACH (layer, &d->layers.stored)
                 if (json_add_string(names, pins ? layer->path : layer->link, pins ? layer->link : layer->path) < 0)
                         return error_oom(err);
-        r = change_pause(j, c, err) ?: change_ask(j, c, d, "pin", TAKE(owned), NULL, err);
+        r = change_pause(j, c, err);
+        if (r >= 0)
+                make_room_to_flush(j, c, d);
+        r = r ?: change_ask(j, c, d, "pin", TAKE(owned), NULL, err);
         if (r < 0 && c->has_paused && change_tell(j, c, d, "tidy", &ignored) >= 0)
                 (void) change_resume(j, c, &ignored); /* it need not wait for the next attempt */
         if (!c->has_paused)
@@ -265,11 +288,13 @@ static int note_pause(Job *j, void *change, struct storaged_error *err)
         return change_save(j, change, err);
 }
 
-/* A guest that an I/O error has paused may be resumed at any moment, so that does not count. */
+/* A stalled guest is noted, too: the next storaged must take its turn, or it would resume it half-way. */
 int change_pause(Job *j, Change *c, struct storaged_error *err)
 {
         int r = job_guest_pause(j, &c->control, note_pause, c, err) ?: job_guest_get_state(j, &c->control, err);
 
+        if (r == RUN_STALLED && !c->is_in_place)
+                return note_pause(j, c, err);
         if (r >= 0 && r != RUN_PAUSED)
                 return error_set(err, -EBUSY,
                                  "guest %s can't be paused in its present state: see `pvesm guest list`, and try again "

@@ -26,21 +26,6 @@ static int check_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
                          c->id, d->storage, d->volname);
 }
 
-/* Such a guest can't flush its disk. Only a lower layer of plain QEMU that is pinned is merged without that. */
-static int check_not_stuck(Job *j, const Change *c, const ChangeDisk *d, struct storaged_error *err)
-{
-        const Layer *base = layers_find(&d->layers, c->name);
-
-        if (!base || !str_eq(c->guest.state, "io-error") ||
-            (layers_match(&d->layers) == LAYERS_PINNED && base > d->layers.stored.items + 1) ||
-            job_guest_get_state(j, &c->control, err) != RUN_OTHER)
-                return 0;
-        return error_set(err, -EBUSY,
-                         "guest %s is paused by an I/O error, so it can't merge: if its storage is full, first free a "
-                         "little space elsewhere, or enlarge it",
-                         c->id);
-}
-
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
         return check_disk(j, c, d, err) ?: change_act(j, d, "check-merge", "snapshot", c->name, NULL, err);
@@ -53,7 +38,7 @@ static int begin(Job *j, Change *c, struct storaged_error *err)
         int r = change_check_first(j, c, err) ?: change_hold(job_get_core(j), c, err);
 
         CHANGE_EACH_DISK (d, c)
-                r = r ?: check_disk(j, c, d, err) ?: check_not_stuck(j, c, d, err);
+                r = r ?: check_disk(j, c, d, err);
         if (r >= 0)
                 r = job_lock(j, "snapshot-journals", true, TURN_WAIT_USEC, &turn, err);
         return r ?: change_check_first(j, c, err) ?: change_save(j, c, err);
@@ -98,7 +83,7 @@ static int add_snapshot(Job *j, Change *c, struct storaged_error *err)
         return r;
 }
 
-/* A guest that waits for space can't be pinned, and has not opened the snapshots on other branches. */
+/* The guest has not opened the snapshots on other branches. */
 static bool needs_pin(const Change *c, const ChangeDisk *d)
 {
         return layers_match(&d->layers) != LAYERS_PINNED &&

@@ -119,8 +119,10 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
 
 int settle_change(Job *j, Change *c, struct storaged_error *err)
 {
-        int r = 0;
+        int r = c->has_paused ? job_guest_await_turn(j, &c->control, err) : 0;
 
+        if (r < 0)
+                return r;
         if (c->is_in_place)
                 return settle_finish(j, c, err);
         if (!c->has_paused) /* it need not wait for the storage; settle_finish() tries again */

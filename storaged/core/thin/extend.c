@@ -125,7 +125,8 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                              { "size", size },
                                              { "uuid", e->call->uuid },
                                              { "unlocked", e->lock ? NULL : "1" },
-                                             { "for-guest", e->call->is_for_guest ? "1" : NULL },
+                                             { e->call->is_for_merge ? "for-merge" : "for-guest",
+                                               e->call->is_for_guest ? "1" : NULL },
                                              { "shared", e->is_shared ? "1" : NULL },
                                              { "outgrown", e->call->is_outgrown ? "1" : NULL } } };
         int r;

@@ -215,6 +215,71 @@ s.recv(1); time.sleep(13)'""")  # longer than storaged waits for one answer
         self.assertIn(guest.disk, guest.virsh("dumpxml"))
 
 
+class Full(SnapshotCase):
+    """A guest has filled the group and waits for space. Only the removal of its own snapshots can help."""
+    STEP = 16
+
+    def setUp(self):
+        super().setUp()
+        self.run_on(1, "lvs ibm | grep -q vm-998 || for i in 0 1; do pvesm alloc ibm 998 '' 1G; done")  # for a reserve of three steps
+
+    def free_mib(self):
+        return int(self.run_on(1, "vgs --noheadings --nosuffix --units b -o vg_free ibm")) >> 20
+
+    def stalled(self, kind, *snapshots, is_by_hand=False, size="1G"):
+        """Each layer holds the same 41 MiB, so a merge frees as much. `is_by_hand`: LVM's own command has taken the reserve."""
+        guest = self.guest(kind)
+        guest.kill()
+        guest.last = 3000  # its numbers end before that data
+        fill = f"pvesm activate $V; lvextend -L 44M {guest.disk}; qemu-io -c 'write -P 7 500M 41M' {guest.disk}; "
+        self.run_on(1, f"V={guest.volume}; pvesm resize $V {size}; {fill}" + "".join(f"pvesm snapshot add $V {name}; {fill}" for name in snapshots))
+        self.run_on(1, f"lvcreate -qy -an -Zn -n rest -L {self.free_mib() - (0 if is_by_hand else 28)}M ibm")
+        self.addCleanup(self.on, 1, "lvremove -qy ibm/rest")
+        guest.start(1)
+        self.wait_for_problem(1, "THIN_DISK_STUCK", "is full" if is_by_hand else "24 MiB are kept for removing snapshots")
+        guest.wait_state("io-error")
+        return guest
+
+    def continues(self, guest, chain):
+        guest.wait_state("running")
+        self.assertEqual(self.chain(guest), chain)
+        self.stop_and_check(guest)
+        self.run_on(1, f"qemu-io -r -c 'read -P 7 500M 41M' {guest.disk}")
+
+    def removes(self, kind, *snapshots, **more):
+        guest = self.stalled(kind, *snapshots, **more)
+        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
+        self.continues(guest, list(snapshots[1:]))
+
+    def test_libvirt_merges_its_top(self):
+        self.removes(Domain, "s1")
+
+    def test_libvirt_merges_a_lower_layer(self):
+        self.removes(Domain, "s1", "s2")
+
+    def test_without_a_free_extent_only_what_was_rewritten_is_merged(self):
+        guest = self.stalled(Blockdev, "s1", "s2", is_by_hand=True)
+        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
+        self.continues(guest, ["s2"])
+
+    def test_qemu_merges_a_top_that_it_cannot_flush(self):
+        guest = self.stalled(Drive, "s1", size="512G")
+        guest.qmp("human-monitor-command", **{"command-line": 'qemu-io virtio0 "write -q 5G 64k"'})  # its table does not fit
+        self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
+        self.continues(guest, [])
+
+    def test_the_next_storaged_does_not_resume_it_half_way(self):
+        guest = self.stalled(Drive, "s1")
+        self.addCleanup(self.restart_storaged)
+        self.die_at("merge.pending", f"pvesm snapshot remove {guest.volume} s1")
+        self.restart_storaged("merge.dismissed=error:5")
+        self.assertIn("waiting", self.run_on(1, "lvremove -qy ibm/rest; pvesm guest resume || true"))
+        self.assertEqual(guest.state(), "io-error")
+        self.restart_storaged()
+        self.wait_settled()
+        self.continues(guest, [])
+
+
 class Backups(SnapshotCase):
     """libvirt's own overlays and block jobs, on a disk with snapshots."""
 

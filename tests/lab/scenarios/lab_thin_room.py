@@ -184,7 +184,6 @@ class Stopped(RoomCase):
         self.addCleanup(guest.end, 1)
         guest.start(1)
         guest.wait_state("io-error")
-        self.refused(1, f"pvesm snapshot remove {self.thin} first", "free a little space")
         self.sh(f"pvesm snapshot remove {self.thin} leaf")
         guest.finish()
 

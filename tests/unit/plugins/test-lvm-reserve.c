@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a volume group keeps of its metadata area for the growth of thin disks. */
+/* What a volume group keeps of its extents and its metadata area for thin disks. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -47,10 +47,32 @@ static void new_volumes_leave_the_reserve(void **state)
         assert_int_equal(spare(10, "", 1024 * KIB, 0), 0);
 }
 
+static uint64_t for_guests(const char *snapshot_tags, uint64_t free_bytes)
+{
+        VgLv lvs[] = {
+                { .name = "vm-100-disk-0.qcow2", .tags = THIN_TAG "," LVM_SIZE_TAG "1048576", .bytes = 4 * KIB },
+                { .name = "snap_vm-101-disk-0_monday.qcow2", .tags = snapshot_tags, .bytes = 4 * KIB },
+        };
+        static Lvm l = { .thin_step = 20 * KIB };
+
+        l.state = (Vg) { .lvs = lvs, .n_lvs = 2, .extent = 4 * KIB, .bytes = 1000 * KIB, .free = free_bytes };
+        return thin_free_for_guests(&l);
+}
+
+static void guests_leave_half_of_the_reserve_to_merges(void **state)
+{
+        (void) state;
+        assert_int_equal(for_guests(THIN_TAG, 100 * KIB), 88 * KIB);
+        assert_int_equal(for_guests(THIN_TAG, 12 * KIB), 0);
+        assert_int_equal(for_guests(THIN_TAG, 4 * KIB), 0);
+        assert_int_equal(for_guests("", 12 * KIB), 12 * KIB);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(new_volumes_leave_the_reserve),
+                cmocka_unit_test(guests_leave_half_of_the_reserve_to_merges),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
