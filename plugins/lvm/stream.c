@@ -12,6 +12,7 @@
 
 #include "common-lvm/unfinished.h"
 #include "lvm/layers/chain.h"
+#include "lvm/layers/layer.h"
 #include "lvm/layers/links.h"
 #include "lvm/layers/template.h"
 #include "lvm/room.h"
@@ -130,15 +131,8 @@ static int receive_image(void *userdata, const struct storaged_disk *disk)
 
 static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, struct storaged_error *err)
 {
-        char path[PATH_MAX], bytes[32];
-        int r;
+        int r = layer_format(l, name, "", (s->bytes + 511) / 512 * 512, err);
 
-        (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
-        (void) snprintf(bytes, sizeof(bytes), "%" PRIu64, (s->bytes + 511) / 512 * 512);
-        r = qemu_img_run(&l->dir,
-                         (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", "-o",
-                                                 "cluster_size=128k,extended_l2=on", path, bytes, NULL },
-                         "make", name, err);
         return r < 0 ? r : room_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 

@@ -6,9 +6,13 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/param.h>
 
 #include "base/str.h"
+#include "common-lvm/dm.h"
 #include "lvm/places.h"
+#include "lvm/share.h"
 
 #define AUTOCLEAR_OFFSET 88 /* in the header: without these bits, QEMU does not trust the bitmaps */
 
@@ -97,6 +101,48 @@ void layer_trim(Lvm *l, const char *name, uint64_t spare)
 
 /* --- the image */
 
+/* Only for a new image. Without its backing file, a discard changes nothing but that QEMU allocates the table. */
+static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storaged_error *err)
+{
+        char image[PATH_MAX + 192];
+        const char *const argv[] = { "qemu-io", "-d", "unmap", image, NULL };
+        AUTO(closep) int commands = memfd_create("commands", MFD_CLOEXEC), device = open(path, O_RDONLY | O_CLOEXEC);
+        const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = commands, .stdout_fd = -1 };
+        struct storaged_proc_result result = { .size = sizeof(result) };
+        bool is_ready = commands >= 0 && device >= 0;
+        int r;
+
+        /* One flush at the end saves three for each table. */
+        (void) snprintf(image, sizeof(image),
+                        "json:{\"driver\":\"qcow2\",\"backing\":null,\"l2-cache-entry-size\":%" PRIu64
+                        ",\"file\":{\"driver\":\"host_device\",\"cache\":{\"direct\":true,\"no-flush\":true},"
+                        "\"filename\":\"%s\"}}",
+                        SHARE_TABLE_BYTES, path);
+        for (uint64_t at = 0; is_ready && at < bytes; at += SHARE_TABLE_COVERS)
+                is_ready = dprintf(commands, "discard -q %" PRIu64 " %" PRIu64 "\n", at,
+                                   MIN(bytes - at, SHARE_TABLE_BYTES)) > 0;
+        if (!is_ready || dprintf(commands, "flush\n") < 0 || lseek(commands, 0, SEEK_SET) < 0)
+                return error_set(err, -errno, "cannot write the tables of %s: %s", path, strerror(errno));
+        r = l->host->proc_run(l->host->handle, &proc, &result, err);
+        free(result.out);
+        if (r >= 0 && (result.status != 0 || fsync(device) < 0))
+                return error_set(err, -EIO, "cannot write the tables of %s: %s", path,
+                                 result.last_error[0] ? result.last_error : strerror(EIO));
+        return r;
+}
+
+/* A full-size volume never runs out of room, and a rollback must not need any. */
+static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes, struct storaged_error *err)
+{
+        uint64_t tables = share_for_tables(bytes, l->thin_step);
+        DmDevice d;
+        int r = tables > 0 ? dm_lookup(l->vg, name, &d, err) : 0;
+
+        if (r < 0 || tables == 0 || d.bytes >= bytes || d.bytes < tables + tables / 64 + 8 * SHARE_TABLE_BYTES)
+                return r;
+        return write_tables(l, path, bytes, err);
+}
+
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, struct storaged_error *err)
 {
         char path[PATH_MAX], size[32];
@@ -109,7 +155,8 @@ int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, 
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
         return lvm_device_path(l, name, path, sizeof(path), err)
-                       ?: qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err);
+                       ?: qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err)
+                       ?: add_tables(l, name, path, bytes, err);
 }
 
 static int write_zeroes(int fd, uint64_t offset, size_t n)

@@ -26,7 +26,7 @@ int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* thin_trim() for an operation that has succeeded anyway, so a failure is only logged. */
 void layer_trim(Lvm *l, const char *name, uint64_t spare);
 
-/* Writes an empty image to an active LV. `backing`: another LV, or "". */
+/* Writes an empty image to an active LV; a large thin one has its L2 tables. `backing`: another LV, or "". */
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
 /* Makes an overlay that nobody has open show its backing file. Its clusters leak, and its bitmaps end. */
 int layer_empty(Lvm *l, const char *name, STORAGED_ERR);

@@ -11,6 +11,7 @@
 #include "lvm/layers/replace.h"
 #include "lvm/layers/template.h"
 #include "lvm/places.h"
+#include "lvm/share.h"
 #include "lvm/space.h"
 #include "wire/json.h"
 
@@ -37,7 +38,7 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         if (!json_get(report, "required"))
                 return error_set(err, -EIO, "cannot measure the image in %s/%s: %s", l->vg, k->lv, result.last_error);
         bytes = json_get_uint(report, "required", 0) + json_get_uint(report, "bitmaps", 0);
-        *ret = space_used_now(l, k->lv);
+        *ret = space_used_now(l, k->lv) + share_for_tables(k->bytes, l->thin_step); /* it may lack them */
         *ret = MIN(*ret, bytes);
         return 0;
 }

@@ -512,6 +512,21 @@ class Stopped(SnapshotCase):
         self.assertEqual(re.findall(r"^ *name: (\w+)", self.run_on(1, f"qemu-img info --backing-chain {disk}"), re.M), ["continued"])
         self.assertEqual(self.dirty_mib(disk, "continued"), [1, 5])
 
+    def test_no_write_to_a_large_disk_needs_a_new_table(self):
+        """So QEMU's bug of decision 0076 can't strike, whoever resumes the guest."""
+        volume, disk = self.alloc(1, 955, "1T"), "/dev/ibm/vm-955-disk-0.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
+        image = json.dumps({"driver": "qcow2", "file": {"driver": "blkdebug", "inject-error": [{"event": "l2_alloc_write", "errno": 28}],
+                                                        "image": {"driver": "host_device", "filename": disk}}})
+        changes = "true", "pvesm snapshot add $V first", "pvesm snapshot rollback $V first"
+        for n, change in enumerate(changes, 1):
+            self.run_on(1, f"V={volume}; {change}; pvesm activate $V; qemu-img check -q {disk};"
+                           f" qemu-io -c 'write -P {n} {n}G 4k' -c 'write {(1 << 40) - 4096} 4k' 'json:{image}'")
+        self.run_on(1, f"V={volume}; qemu-io -d unmap -c 'write 9G 64M' -c 'write 10G 4k' -c 'discard 9G 64M' {disk};"
+                       " pvesm snapshot add $V second; pvesm reclaim $V; pvesm activate $V")
+        self.assertLess(self.lv_sizes()["snap_vm-955-disk-0_second.qcow2"], 140 << 20)
+        self.run_on(1, f"qemu-io -r -c 'read -P 1 1G 4k' -c 'read -P 0 2G 4k' -c 'read -P 3 3G 4k' {disk}")
+
     def test_internal_snapshots_are_neither_hidden_nor_lost(self):
         volume, disk = self.alloc(1, 900, "64M"), "/dev/ibm/vm-900-disk-0.qcow2"
         self.run_on(1, f"pvesm snapshot add {volume} s1; pvesm activate {volume}; qemu-img snapshot -c inner {disk}")

@@ -43,6 +43,18 @@ static void a_loan_stays_within_the_spare_space_and_the_limit(void **state)
                                 assert_in_range(share_for_loan(32, end, limit, spare), 32, MIN(limit, 32 + spare));
 }
 
+static void only_large_disks_get_their_tables_at_once(void **state)
+{
+        const uint64_t mib = 1 << 20, gib = 1 << 30;
+
+        (void) state;
+        assert_int_equal(share_for_tables(256 * gib, gib), 0);
+        assert_int_equal(share_for_tables(256 * gib + 512, gib), 257 * SHARE_TABLE_BYTES);
+        assert_int_equal(share_for_tables(4096 * gib, gib), 512 * mib);
+        assert_int_equal(share_for_tables(4097 * gib, gib), 0);
+        assert_int_equal(share_for_tables(8192 * gib, 2 * gib), gib);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -50,6 +62,7 @@ int main(void)
                 cmocka_unit_test(a_disk_that_fits_well_borrows_its_full_size),
                 cmocka_unit_test(a_short_loan_grows_only_as_it_is_used),
                 cmocka_unit_test(a_loan_stays_within_the_spare_space_and_the_limit),
+                cmocka_unit_test(only_large_disks_get_their_tables_at_once),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
