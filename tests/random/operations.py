@@ -218,7 +218,7 @@ def guest_move(w, step, hold):
 def guest_export(w, step, hold):
     name, check = f"export{next(w.numbers)}", checks.watch_source(w, step)
     w.sh(w.guest.home, f"pvesm guest export {w.guest.name} {w.site.scratch}/{name}")
-    check(f"{w.site.host_scratch}/{name}/vd{step.disk}.qcow2")
+    check(str(next(Path(w.site.host_scratch, name).glob(f"vd{step.disk}-*.qcow2"))))
 
 
 @verb(has_disk, no_overlay, words=VOLUME + " to", hold=ByLimit, points=("import.",), is_atomic=True, routes=("POST /content/{volume}",))

@@ -49,7 +49,7 @@ static int copy_disk(Job *j, const Export *x, const char *disk, struct storaged_
         AUTO(freep) char *from = NULL, *to = NULL;
 
         if (!source || str_printf(&from, "json:%s", json_text(source)) < 0 ||
-            str_printf(&to, "%s/%s.qcow2.partial", x->directory, disk) < 0)
+            str_printf(&to, "%s/%s-%s.qcow2.partial", x->directory, disk, json_get_string(x->files, "stamp")) < 0)
                 return error_oom(err);
         job_log(j, "copying %s", disk);
         return job_run(j, (const char *[]) { "qemu-img", "convert", "-t", "writeback", "-O", "qcow2", from, to, NULL },

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "base/fs.h"
 #include "base/macro.h"
@@ -27,6 +28,7 @@ typedef struct Export {
         virDomain *domain;
         const char *root, *directory;
         char uuid[VIR_UUID_STRING_BUFLEN];
+        char stamp[24]; /* in the names of the files, so that a renamed export never finds those of a later one */
         json_object *args, **ret;
         struct storaged_error *err;
 } Export;
@@ -62,14 +64,14 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram), *copy = NULL, *pattern = NULL;
         AUTO(globfree) glob_t states = { 0 };
-        int r = str_printf(&copy, "%s/nvram", x->directory)
+        int r = str_printf(&copy, "%s/nvram-%s", x->directory, x->stamp)
                         ?: str_printf(&pattern, "%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
 
         if (r >= 0 && glob(pattern, 0, NULL, &states) == 0)
                 r = add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1);
         if (r < 0 || !nvram)
                 return r;
-        r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", "nvram");
+        r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", strrchr(copy, '/') + 1);
         (void) xmlUnsetProp(nvram, BAD_CAST "type");
         xmlNodeSetContent(nvram, NULL);
         return r < 0 || xmlAddChild(nvram, xmlNewText(BAD_CAST copy)) ? r : -ENOMEM;
@@ -79,7 +81,7 @@ static int add_disk(const Export *x, xmlNode *disk)
 {
         const char *target = xml_get(xml_child(disk, "target"), "dev") ?: "";
         AUTO(freep) char *path = NULL;
-        AUTO_JSON *copy = str_printf(&path, "%s/%s.qcow2", x->directory, target) < 0
+        AUTO_JSON *copy = str_printf(&path, "%s/%s-%s.qcow2", x->directory, target, x->stamp) < 0
                                   ? NULL
                                   : TEXTS("path", path, "format", "qcow2");
 
@@ -116,7 +118,7 @@ static int op_prepare(const Export *x)
                 return error_set(x->err, r, "can't write %s: %s", x->directory, strerror(-r));
         if (names.n > 0)
                 return error_set(x->err, -ENOTEMPTY, "%s is not empty: choose a new directory", x->directory);
-        *x->ret = json_object_new_object();
+        *x->ret = TEXTS("stamp", x->stamp);
         r = domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err);
         DISK_EACH (disk, doc)
                 if (r >= 0 && xml_child(disk, "source") && !xml_child(disk, "readonly"))
@@ -189,12 +191,23 @@ static int name_socket(const Export *x, char **ret)
 {
         AUTO(globfree) glob_t found = { 0 };
         char pattern[PATH_MAX];
+        uint64_t newest_ns = 0;
+        size_t newest = 0;
 
         (void) snprintf(pattern, sizeof(pattern), "%s/var/lib/libvirt/qemu/domain-%u-*", x->root,
                         virDomainGetID(x->domain));
         if (glob(pattern, 0, NULL, &found) != 0)
                 return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
-        return str_printf(ret, "%s/nbd", found.gl_pathv[0]);
+        /* A crash of the host leaves the directories of other guests with this id. */
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                FsSeen seen = { 0 };
+
+                if (fs_look(found.gl_pathv[i], &seen) >= 0 && seen.mtime_ns > newest_ns) {
+                        newest_ns = seen.mtime_ns;
+                        newest = i;
+                }
+        }
+        return str_printf(ret, "%s/nbd", found.gl_pathv[newest]);
 }
 
 static int op_begin(const Export *x)
@@ -241,7 +254,9 @@ int export_run_in_domain(virDomain *domain, const char *root, const char *op, js
                 { "end", op_end },         { "commit", op_commit }, { "discard", op_discard },
         };
         Export x = { domain, root, json_get_string(args, "directory") ?: "", .args = args, .ret = ret, .err = err };
+        const time_t now = time(NULL);
 
+        (void) strftime(x.stamp, sizeof(x.stamp), "%Y%m%d-%H%M%S", localtime_r(&now, &(struct tm) { 0 }));
         if (virDomainGetUUIDString(domain, x.uuid) < 0)
                 return domain_fail("read the state", err);
         for (size_t i = 0; i < ELEMENTSOF(ops); i++)
