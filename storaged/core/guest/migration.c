@@ -49,10 +49,10 @@ static void check_free(void *data)
 static int check_managed(Job *j, Check *c, struct storaged_error *err)
 {
         if (!c->volid)
-                return error_set(
-                        err, -ENOENT,
-                        "it is on none of the storages, so it can't be checked on node %s: import or detach it",
-                        c->target);
+                return error_set(err, -ENOENT,
+                                 "it is on none of the storages, so it can't be checked on node %s: move it to one "
+                                 "with `pvesm move`, or detach it",
+                                 c->target);
         if (volid_split(c->volid, c->storage, &c->volname, err) < 0)
                 return err->code;
         return config_find(job_get_core(j)->config, c->storage)

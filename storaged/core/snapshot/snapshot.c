@@ -101,6 +101,8 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
 {
         bool is_new = c->request.action == SNAPSHOT_ADD;
 
+        if (!n->volid && c->request.action == SNAPSHOT_ROLLBACK)
+                return "is on none of the storages, and would keep its newer data: detach it first";
         if (!n->volid)
                 return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
         if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))

@@ -75,6 +75,12 @@ class Rollback(DaemonTest):
         self.d.pvesm("snapshot", "add", self.volids[1], "later")
         self.is_refused_until("first delete: later", lambda: self.d.pvesm("snapshot", "remove", self.volids[1], "later"))
 
+    def test_no_disk_changes_if_one_is_on_no_storage(self):
+        self.prepare()
+        conf = "scsi0: {}\nscsi1: {}\n".format(*self.volids)
+        write_conf(self.d, 100, conf + "scsi2: /dev/sdz\n")
+        self.is_refused_until("would keep its newer data", lambda: write_conf(self.d, 100, conf))
+
     def crash(self, point, *command):
         self.d.stop()
         self.start_daemon(env={"STORAGED_FAULTS": f"dir.{point}=kill"})
