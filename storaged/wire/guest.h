@@ -174,6 +174,8 @@ const Need *guest_find_slot(const Guest *g, const Need *n);
  * files. Borrowed, or NULL.
  */
 const Need *guest_find_need(const Guest *g, const char *volid);
+/* The file with the UEFI variables of a libvirt guest, if it is on none of the storages; else NULL. */
+const char *guest_find_local_nvram(const Guest *g);
 /* The drive with this volume id or path. Borrowed, or NULL. Both arguments may be NULL. */
 const Need *guest_find_drive(const Guest *g, const char *volid);
 /* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */

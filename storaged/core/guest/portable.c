@@ -286,7 +286,7 @@ static bool is_silent(Core *c, const Need *n)
 }
 
 /* libvirt skips an optional medium that is missing, but waits for one on a mount that hangs. So that is ejected. */
-static int make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
+int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
@@ -396,7 +396,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: note_work(j, id, &p, read_s, agreed && !str_eq(agreed, p.domain.xml), &profile, err);
+        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: note_work(j, id, &p, read_s, agreed && !str_eq(agreed, p.domain.xml), &profile, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)

@@ -20,6 +20,8 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
 bool portable_is_interchangeable(const char *volid);
 /* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. */
 int portable_check(const Portable *p, struct storaged_error *err);
+/* Changes its definition so that it starts on a node that lacks its local ISO images. */
+int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err);
 /* Pure. Fills a zeroed profile. 0 or -ENOMEM. */
 int portable_make_profile(const Portable *p, HaProfile *ret);
 

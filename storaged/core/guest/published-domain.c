@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?}: see
- * history.h and firmware.h in helpers/guest/libvirt.
+ * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?,
+ * "autostart"?}: see history.h and firmware.h in helpers/guest/libvirt.
  */
 #include "core/guest/published-domain.h"
+
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "cluster/membership.h"
@@ -300,7 +302,7 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
         return r == -EIO ? 0 : r;
 }
 
-/* --- all of them. Core.published_domains is {NAME: {"seen", "bytes"}}, so only what has changed is read. */
+/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "bytes"}}, so only changes are read */
 
 void publish_domains_end(Core *c)
 {
@@ -329,11 +331,36 @@ static uint64_t get_share(const Core *c)
         return CLUSTER_BYTES_MAX / (n ?: 1);
 }
 
+/* What `guest recover` needs besides. Without its firmware's state, the record is still worth having. */
+static int add_for_recovery(Job *j, json_object *record, json_object *domain, json_object *old, uint64_t room,
+                            json_object *row, struct storaged_error *err)
+{
+        const char *xml = json_get_string(record, "xml") ?: "";
+        AUTO_JSON *answer = NULL;
+        int r = 0;
+
+        if (json_get_bool(domain, "autostart", false) && json_add_bool01(record, "autostart", true) < 0)
+                return error_oom(err);
+        if (strstr(xml, "<nvram") || strstr(xml, " firmware='efi'") || strstr(xml, "<tpm "))
+                r = read_firmware(j, record, &answer, err);
+        if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
+                return error_oom(err);
+        if (r == -EAGAIN) /* the guest is writing, so its files have changed by the next round */
+                return set_firmware(record, is_ours(j, old) ? old : NULL, err);
+        if (r >= 0 && get_size(record) + get_size(answer) <= room)
+                return set_firmware(record, answer, err);
+        if (answer || r < 0)
+                log_warning("guest %s could not be recovered with its UEFI variables and TPM state: %s",
+                            json_get_string(record, "name"), r < 0 ? err->text : "the cluster has no room for them");
+        return job_check_stop(j, err);
+}
+
 /* Returns the size of the record, or 0 if it is not this node's. */
-static int publish_changed(Job *j, Round *round, const char *name, struct storaged_error *err)
+static int publish_changed(Job *j, Round *round, const char *name, json_object *row, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
-        int r = read_domain(j, name, &domain, &record, err), bytes = r < 0 ? 0 : (int) get_size(record);
+        const uint64_t share = get_share(job_get_core(j)), room = share - MIN(round->bytes, share);
+        int r = read_domain(j, name, &domain, &record, err);
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0 && !round->has_read_ha)
@@ -347,31 +374,49 @@ static int publish_changed(Job *j, Round *round, const char *name, struct storag
         /* Many nodes may define a guest. One that only finds it at its start leaves the record alone. */
         if (r < 0 || (old && !is_ours(j, old) && !round->before && !json_get_bool(domain, "active", false)))
                 return r;
-        if (round->bytes + (uint64_t) bytes > get_share(job_get_core(j))) {
+        if (get_size(record) > room) {
                 log_warning("the cluster has no room for a copy of the definition of guest %s", name);
                 return is_ours(j, old) ? job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err) : 0;
         }
-        return write_if_changed(j, uuid, record, old, err) ?: bytes;
+        r = add_for_recovery(j, record, domain, old, room, row, err) ?: write_if_changed(j, uuid, record, old, err);
+        return r ?: (int) get_size(record);
+}
+
+/* Changes with its autostart link, and with the files of its firmware's state that `row` names. */
+static uint64_t look_beside(const Core *c, const char *name, json_object *row)
+{
+        AUTO(freep) char *link = NULL;
+        uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_look(c, "etc", link).inode;
+
+        JSON_EACH (path, json_get(row, "paths")) {
+                FsSeen seen;
+
+                sum += fs_look(json_object_get_string(path), &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
+        }
+        return sum;
 }
 
 static int publish_one(Job *j, Round *round, const char *name, struct storaged_error *err)
 {
         const FsSeen seen = domain_look_all(job_get_core(j), name);
-        json_object *known = json_get(round->before, name), *row;
+        json_object *known = json_get(round->before, name),
+                    *row = json_ensure(round->after, name, json_object_new_object);
+        const uint64_t beside = look_beside(job_get_core(j), name, known);
+        const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
         int bytes = (int) json_get_int(known, "bytes", 0);
 
-        if (json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode) {
-                bytes = publish_changed(j, round, name, err);
-                if (round->before) /* a snapshot may need volumes of its own */
-                        duty_want(job_get_core(j), &definitions_duty, 0);
-        }
+        if (is_redefined || json_get_uint(known, "beside", 0) != beside)
+                bytes = publish_changed(j, round, name, row, err);
+        else if (json_copy_members(row, known, (const char *[]) { "paths", NULL }) < 0)
+                return error_oom(err);
+        if (is_redefined && round->before) /* a snapshot may need volumes of its own */
+                duty_want(job_get_core(j), &definitions_duty, 0);
         if (bytes < 0)
                 return bytes;
         round->bytes += (uint64_t) bytes;
-        row = json_ensure(round->after, name, json_object_new_object);
-        return json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_int(row, "bytes", bytes) < 0
-                       ? error_oom(err)
-                       : 0;
+        if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0)
+                return error_oom(err);
+        return json_add_int(row, "bytes", bytes) < 0 ? error_oom(err) : 0;
 }
 
 static int publish_all(Job *j, void *data, struct storaged_error *err)

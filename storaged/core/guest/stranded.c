@@ -83,7 +83,7 @@ static int load_origin(Core *c, void *origin, struct storaged_error *err)
 }
 
 /* Time alone proves nothing: a node without HA guests may have no watchdog. */
-static int take_volume(Job *j, const Origin *o, const char *volid, struct storaged_error *err)
+static int take_volume(Job *j, const Origin *o, const char *volid, bool *is_proven, struct storaged_error *err)
 {
         AUTO_JSON *args = json_with(json_object_new_object(), "force", json_object_new_boolean(true));
         AUTO(freep) VolumeRecords *v = NULL;
@@ -91,8 +91,12 @@ static int take_volume(Job *j, const Origin *o, const char *volid, struct storag
         VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
         int r = volid_split(volid, storage, &call.volname, err) ?: job_read_records(j, volid, &v, err);
 
-        if (r < 0 || !volume_is_held_by(v, o->node))
+        if (r < 0)
                 return r;
+        /* A free volume proves nothing: the guest may have started before its storage had leases. */
+        *is_proven |= fenced_is_proven(o->fenced, o->node, storage) || volume_is_held_by(v, job_get_core(j)->node);
+        if (!volume_is_held_by(v, o->node))
+                return 0;
         if (!fenced_is_proven(o->fenced, o->node, storage))
                 return error_set(
                         err, -EBUSY,
@@ -101,24 +105,24 @@ static int take_volume(Job *j, const Origin *o, const char *volid, struct storag
         return args ? job_volume(j, &call, NULL, err) : error_oom(err);
 }
 
-static int take_disks(Job *j, const Guest *g, struct storaged_error *err)
+static int take_disks(Job *j, const Guest *g, bool has_firmware, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         AUTO(origin_deinit) Origin o = { g->node };
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO_JSON *args = json_object_new_object();
         json_object *tops = json_ensure(args, "tops", json_object_new_object);
-        bool has_lease = false;
+        bool is_proven = false;
         int r = tops ? job_aside(j, load_origin, &o, err) ?: job_portable_read(j, g->name, &p, err) : error_oom(err);
 
-        p.carries_firmware = false; /* only HA keeps a current copy */
-        r = r ?: portable_check(&p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
-        VEC_EACH (v, &volumes) {
-                has_lease |= v->lease == NEED_LEASE_TAKE;
+        p.carries_firmware = has_firmware;
+        r = r ?: portable_check(&p, err) ?: job_portable_make_media_optional(j, g->name, &p, err);
+        r = r ?: job_guest_volumes(j, &p.guest, &volumes, err);
+        VEC_EACH (v, &volumes)
                 if (r >= 0 && v->lease != NEED_LEASE_READ)
-                        r = take_volume(j, &o, v->volid, err);
-        }
-        if (r >= 0 && !has_lease)
+                        r = take_volume(j, &o, v->volid, v->lease == NEED_LEASE_TAKE ? &is_proven : &(bool) { false },
+                                        err);
+        if (r >= 0 && !is_proven)
                 r = node_check_gone(job_get_core(j), g->node, err);
         if (r >= 0)
                 r = job_newest_find(j, &p.guest,
@@ -140,7 +144,7 @@ static int define(Job *j, const Guest *g, json_object *record, struct storaged_e
 
         if (r < 0)
                 return r;
-        r = take_disks(j, g, err);
+        r = take_disks(j, g, json_get(record, "firmware"), err);
         job_undo(j);
         /* This node may have published the guest as its own meanwhile, without its history. */
         if (job_record_write(j, RECORD_DOMAIN, g->uuid, record, NULL, &why) < 0)
@@ -177,5 +181,7 @@ int job_stranded_start(Job *j, const char *name, struct storaged_error *err)
         if (r < 0)
                 return r;
         job_log(j, "when node %s is back, run `virsh undefine %s` there", g->node, g->name);
-        return job_domain_do(j, g->name, DOMAIN_START, err);
+        r = job_domain_do(j, g->name, DOMAIN_START, err);
+        /* Afterwards, because the hook refuses a guest with autostart until its turn has come. */
+        return r < 0 || !json_get(record, "autostart") ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_ON, err);
 }

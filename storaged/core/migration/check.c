@@ -61,14 +61,12 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
 /* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
 static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (need, g)
-                if (need->role == NEED_NVRAM && !need->volid && need->path &&
-                    strstr(need->path, "/libvirt/qemu/nvram/"))
-                        return m->is_online ? error_set(err, -EXDEV,
-                                                        "a paused guest would arrive without its UEFI variables: "
-                                                        "resume it first")
-                                            : error_set(err, -EXDEV,
-                                                        "its UEFI variables are only on this node: migrate it online");
+        if (guest_find_local_nvram(g))
+                return m->is_online
+                               ? error_set(err, -EXDEV,
+                                           "a paused guest would arrive without its UEFI variables: "
+                                           "resume it first")
+                               : error_set(err, -EXDEV, "its UEFI variables are only on this node: migrate it online");
         if (!m->is_online && strstr(m->xml, "<backend type='emulator'"))
                 return error_set(err, -EXDEV, "the state of its TPM is only on this node: migrate it online");
         return 0;
