@@ -4,6 +4,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/places.h"
 #include "core/guest/volumes.h"
+#include "core/move/old-file.h"
 #include "core/volume/volume.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
@@ -231,7 +232,7 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                                          "the guest would read wrong data: remove that element",
                                          disk->path);
         }
-        return 0;
+        return old_file_check(j, &d->guest, err);
 }
 
 /* For volumes of full size. One whose header is gone has been used as raw, and its guest must still start. */

@@ -27,6 +27,7 @@ enum record_kind {
         RECORD_SAVED_GUEST,
         RECORD_HOOK_EVENT,
         RECORD_UNLEASED_GUESTS,
+        RECORD_OLD_FILE,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_EXPORT,

@@ -15,6 +15,8 @@ static bool is_disk(const Need *n)
 static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logged, StrList *ret,
                       struct storaged_error *err)
 {
+        const char *nvram = guest_find_local_nvram(g);
+
         GUEST_EACH_NEED (n, g) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 AUTO_JSON *info = NULL;
@@ -34,7 +36,34 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                         job_log(j, "warning: %s of guest %s is read-only or shared, and stays where it is: %s", n->slot,
                                 g->id, name);
         }
+        if (is_logged && nvram && !strstr(nvram, "/libvirt/qemu/nvram/"))
+                job_log(j,
+                        "warning: guest %s still needs its UEFI variables in %s: stop it, move that file to "
+                        "/var/lib/libvirt/qemu/nvram, and change its definition",
+                        g->id, nvram);
         return 0;
+}
+
+/* One disk that can't be read must not hide the plans of all other guests. */
+static int plan_disk(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        MovePlan refused = { .storage = (char *) spec->storage,
+                             .obstacle = OBSTACLE_UNUSABLE,
+                             .reason = why.text,
+                             .remedy = (char *) "move the other guests by name" };
+        const StorageConfig *to;
+
+        if (spec->guest)
+                return job_move_plan(j, spec, ret, err);
+        if (job_move_plan(j, spec, ret, &why) >= 0)
+                return 0;
+        to = move_find_storage(j, spec->storage, err);
+        if (!to)
+                return err->code;
+        refused.type = to->type_name;
+        *ret = json_object_new_array();
+        return move_check_memory(json_struct_write(plan_fields, &refused, json_push_object(*ret)), err);
 }
 
 static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
@@ -48,7 +77,7 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
                 json_object *row;
 
                 one.volumes = (const char *const[]) { disks.items[i], NULL };
-                r = job_move_plan(j, &one, &plans, err);
+                r = plan_disk(j, &one, &plans, err);
                 row = json_get_row(plans, 0);
                 if (r >= 0 &&
                     (json_add_string(row, "guest", g->id) < 0 || json_add_string(row, "source", disks.items[i]) < 0 ||

@@ -7,6 +7,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "core/move/old-file.h"
 #include "core/move/outcome.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/managed.h"
@@ -194,10 +195,12 @@ static int release_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
 }
 
 /* A guest holds a lease for any file on a shared storage. One that stays behind harms nobody. */
-static void release_file(Job *j, const MoveDisk *d)
+static void leave_file(Job *j, const MoveDisk *d)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
+        if (d->source.use.guest.owner == GUEST_LIBVIRT && d->source.use.guest.name)
+                old_file_note(j, d->from, &d->source.use.guest, d->to);
         if (d->source.use.disk.volid)
                 (void) move_do(j, VOLUME_DEACTIVATE, d->source.use.disk.volid, &ignored);
 }
@@ -208,7 +211,7 @@ static int finish(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         int r = release_target(j, m, d, err);
 
         if (r >= 0 && path_is_local(from))
-                release_file(j, d);
+                leave_file(j, d);
         if (r >= 0)
                 r = marks_is_ours(j, m, from, err);
         if (r <= 0)

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
+#include <linux/gfs2_ondisk.h>
 #include <linux/magic.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
@@ -128,7 +129,8 @@ static bool is_on_network(int fd)
         struct statfs fs;
 
         return fstatfs(fd, &fs) < 0 || fs.f_type == NFS_SUPER_MAGIC || fs.f_type == CEPH_SUPER_MAGIC ||
-               fs.f_type == SMB2_SUPER_MAGIC || fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == OCFS2_SUPER_MAGIC;
+               fs.f_type == SMB2_SUPER_MAGIC || fs.f_type == FUSE_SUPER_MAGIC || fs.f_type == OCFS2_SUPER_MAGIC ||
+               fs.f_type == CIFS_SUPER_MAGIC || fs.f_type == GFS2_MAGIC;
 }
 
 int image_file_inspect(json_object *args, json_object **ret, struct storaged_error *err)

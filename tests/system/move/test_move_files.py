@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm move FILE and pvesm guest move: images and guests' disks that are no volumes."""
+import json
 import os
 import pathlib
 import shutil
@@ -96,6 +97,24 @@ class Guests(WithLibvirt, DaemonTest):
         os.unlink(self.base)
         self.power_off(self.new[0])
         self.assertLess(qemu_img_info(self.d.path(self.new[1]))["actual-size"], 16 << 20)
+
+    def test_the_plan_for_all_guests_goes_on_after_a_missing_file(self):
+        self.define()
+        os.unlink(self.top)
+        plans = self.d.pvesm("guest", "move", "--all", "two", "--dry-run", "--output-format", "json", check=False).out
+        self.assertEqual([(p["source"], p["type"], p["possible"]) for p in json.loads(plans)], [(self.top, "dir", 0), (self.empty, "dir", 1)])
+
+    def test_an_old_definition_does_not_start_on_the_old_file(self):
+        self.define()
+        self.virsh("start", "web")
+        self.d.pvesm("guest", "move", "web", "two")
+        self.virsh("destroy", "web")
+        self.virsh("define", self.tmp + "/web.xml")
+        with self.assertRaisesRegex(AssertionError, f"{self.top} was moved to '{self.new[0]}'"):
+            self.virsh("start", "web")
+        for file in self.top, self.empty:  # as when they are restored
+            os.utime(file)
+        self.virsh("start", "web")
 
     def test_a_stopped_guest_is_switched_despite_a_crash(self):
         self.define()
