@@ -84,7 +84,7 @@ class Player:
             if step.crash:
                 faults.arm_crash(w, step)
             client = Client(w, step, Unheld())
-            if client.ends_within(w.patience if step.crash else self.overlap):
+            if self.ends_or_crashes(client) if step.crash else client.ends_within(self.overlap):
                 self.collect(client)
             else:
                 self.end_disturbances(client)
@@ -92,6 +92,14 @@ class Player:
             before = checks.appearance(w)
             if not self.collect(Client(w, step, Unheld())) and VERBS[step.verb].is_atomic and not w.has_unfinished_work:
                 checks.insist(30, checks.nothing_has_changed, w, before)
+
+    def ends_or_crashes(self, client):
+        """False if it has not ended. Under HA a command only makes a request, so the step may be waiting for a storaged that has died."""
+        w, end = self.w, time.monotonic() + self.w.patience
+        while not client.ends_within(1):
+            if time.monotonic() > end or w.peek(w.sick, "[ -e /proc/$(cat /run/storaged.pid)/fd/0 ]") is None:
+                return client.ends_within(min(self.overlap, w.patience / 5))
+        return True
 
     def collect(self, client):
         """Waits for it. False if it has failed."""
