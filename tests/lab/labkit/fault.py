@@ -57,6 +57,10 @@ def lun_slow(lab, n, number, milliseconds):
     _on_lun(lab, n, number, "slow", milliseconds)
 
 
+def lun_slow_writes(lab, n, number, milliseconds):
+    _on_lun(lab, n, number, "slow-writes", milliseconds)
+
+
 def lun_flaky(lab, n, number, seconds_up=2, seconds_down=2):
     _on_lun(lab, n, number, "flaky", seconds_up, seconds_down)
 
@@ -120,6 +124,7 @@ FAULTS = {
     "lun-resize": ("LUN MB", "the LUN grows on the array", lun_resize),
     "rescan": ("NODE", "the node looks for new LUNs and sizes", rescan),
     "lun-slow": ("NODE LUN MS", "on this node /dev/mapper/lunN, over the LUN's map, takes MS longer", lun_slow),
+    "lun-slow-writes": ("NODE LUN MS", "only its writes do", lun_slow_writes),
     "lun-flaky": ("NODE LUN [UP DOWN]", "it works for UP seconds and fails for DOWN seconds, in turn (2, 2)", lun_flaky),
     "lun-fail": ("NODE LUN", "it fails all I/O", lun_fail),
     "lun-good": ("NODE LUN", "it is as good as the LUN", lun_good),

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Thin disks under DLM and sanlock: growth during a migration, without quorum, in a full group, and after kills."""
+"""Thin disks with each kind of locking: growth during a migration, without quorum, in a full group, and after kills."""
 import os
 import sys
 
@@ -9,7 +9,7 @@ from harness import main, wait_until
 from labthin import MIB, PATIENCE, ThinCase
 
 
-class Stories:
+class Migrations:
     def prepare(self, guest):
         """Both QEMUs have the device open at its first size."""
         guest.start(1, "-S")
@@ -46,6 +46,8 @@ class Stories:
         self.restart(2)
         guest.finish()
 
+
+class Stories(Migrations):
     def test_a_short_device_that_was_left_behind_is_refreshed_before_a_start(self):
         guest = self.filler(102, 64, burst=8)
         self.run_on(2, f"lvchange -ay -K --lockopt skiplv {guest.disk}")
@@ -76,6 +78,10 @@ class Stories:
         finally:
             self.run_on(1, "corosync-cmapctl -s quorum.expected_votes u32 2; corosync-quorumtool -e 2")
         guest.finish()
+
+
+class Leases(Migrations, ThinCase):
+    UP = ("--nodes", "2", "--luns", "1", "--size", "4096", "--lock", "none", "--cluster", "--storaged")
 
 
 class Dlm(Stories, ThinCase):

@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A shared volume group without a lock manager: who may activate a volume, and a node whose write of the metadata is late.
+
+The tests run in the order of their names.
+"""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labcase import LabCase
+from labfence import ALL, FenceWords
+from labkit import cluster, san
+
+
+class Leases(FenceWords, LabCase):
+    KIND = "le"
+    UP = ("--nodes", "3", "--luns", "1", "--size", "512", "--lock", "none", "--cluster", "--storaged")
+
+    def volumes(self):
+        return self.must(1, "vgck ibm && lvs --noheadings -o lv_name ibm", timeout=120).split()
+
+    def hold_a_write(self, vmid):
+        """Node 3 has read the metadata, and its write of the new version waits in its kernel."""
+        self.fault("lun-slow-writes", 3, 1, 900000)
+        self.must(3, f"setsid pvesm alloc ibm {vmid} '' 4M > /dev/null 2>&1 < /dev/null &")
+        wait_until(lambda: self.must(3, "dmsetup status lun1").split()[4] != "0", "a delayed write on node 3", 120, 0.5)
+
+    def test_1_it_is_the_default_and_its_storage_is_shared(self):
+        self.on_lun(1, ALL, f"pvesm vg add {san.wwid(1)} --vgname ibm")
+        self.assertRegex(self.must(1, "pvesm vg show ibm", timeout=120), r"Locking:? +none")
+        self.fault("lun-good", 3, 1)
+        self.assertIn("shared 1", self.must(1, "pvesm add lvm ibm --vgname ibm && cat /etc/pve/storage.cfg", timeout=120))
+        wait_until(lambda: len(set(self.keys())) == 3, "a key of each node", 120, 1)
+
+    def test_2_a_second_node_is_refused_but_lvchange_is_not(self):
+        volume = self.alloc(1, 100)
+        self.must(1, f"pvesm activate {volume}", timeout=120)
+        self.refused(2, f"pvesm activate {volume}", "is active on node 'n1'")
+        self.must(2, "lvchange -ay ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
+
+    def test_3_the_write_of_a_killed_worker_holds_the_others_back_until_it_ends(self):
+        self.hold_a_write(101)
+        self.must(3, "kill -9 $(cat /run/storaged.pid) $(pidof storaged-worker)")
+        cluster.start_storaged(self.lab, 3)  # releases the storage's lock
+        self.refused(1, "pvesm alloc ibm 102 '' 4M", "node 'n3' has not finished a change")
+        self.fault("lun-good", 3, 1)
+        self.alloc(1, 102)
+        self.assertEqual(self.volumes(), ["vm-100-disk-0", "vm-102-disk-0"])
+
+    def test_4_a_frozen_node_holds_them_back_until_it_is_fenced(self):
+        before = self.volumes()
+        self.hold_a_write(103)
+        self.fault("freeze", 3)
+        cluster.wait_quorum(self.lab, 1, True, (1, 2))
+        self.must(1, "rmdir /etc/pve/priv/lock/storage-ibm")  # as after 120 s
+        self.refused(1, "pvesm alloc ibm 104 '' 4M", "pvesm fence n3")
+        self.must(1, "pvesm fence n3", timeout=240)
+        self.alloc(1, 104)
+        self.fault("thaw", 3)
+        san.wait_paths(self.lab, 3, 4)
+        self.fault("lun-good", 3, 1)
+        self.must(3, "flock /run/storaged/vg-writers/ibm@n3 true", timeout=180)  # its command has ended
+        self.assertEqual(self.volumes(), [*before, "vm-104-disk-0"])
+
+
+if __name__ == "__main__":
+    main()
