@@ -107,7 +107,7 @@ static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_o
         return search(j, args, ret, err);
 }
 
-/* Keeps those in answer["copies"] that are no other guest's disk. A move's mark says which of its volumes counts. */
+/* Keeps those in answer["copies"] that no guest is known to have. A move's mark says which of its volumes counts. */
 static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_object *answer,
                                struct storaged_error *err)
 {
@@ -124,6 +124,7 @@ static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_ob
                 bool is_foreign = state.is_moving;
 
                 r = job_guest_locate(j, path, &place, err);
+                is_foreign |= guest_find_drive(g, path) || (place.volid && guest_find_need(g, place.volid));
                 INVENTORY_EACH (other, &all)
                         is_foreign |=
                                 !str_eq(other->uuid, g->uuid) &&

@@ -487,6 +487,8 @@ class Libvirt(LibvirtCase):
         return next(n for n in self.nodes if n.name == self.record("web")["owner"])
 
     def test_a_failover_does_not_boot_the_source_of_an_unpublished_blockcopy(self):
+        second = self.n1.d.path(self.n1.d.alloc("shared", 100, size="1M"))
+        self.n1.virsh("attach-disk", "web", second, "vdb", "--config")
         self.add()
         self.n1.wait_unlocked()
         self.n1.d.stop()
@@ -494,6 +496,7 @@ class Libvirt(LibvirtCase):
         copy.parent.mkdir()
         self.n1.virsh("blockcopy", "web", "vda", copy, "--format", "qcow2", "--transient-job", "--wait", "--pivot")
         other.write_bytes(bytes(1 << 20))
+        os.utime(second)  # like `other`, it is newer than the first disk, and as large
         self.define(self.n3, "db", other)
         self.cut_silent_n1()
         self.wait_held_back(f"{copy} may have its last writes")
