@@ -222,8 +222,7 @@ const MessageCode message_codes[] = {
         { "DO_REMOUNT", "unmount it on this node while no guest uses it; storaged mounts it again automatically" },
         { "DO_UPGRADE_ALL", "start and upgrade storaged on all nodes; its log says what it waits for" },
         { "DO_WAIT_FOR_QUORUM", "wait for quorum; if the problem persists, see storaged's log" },
-        { "DO_USE_ONE_STORAGE", "deactivate all volumes and run `pvesm vg convert`; or make all guests use one of the "
-                                "storages, then disable the other" },
+        { "DO_USE_ONE_STORAGE", "make all guests use one of the storages, then disable the other" },
         { "VG_USED_TWICE", "storage '{storage}' also uses volume group {vg}, which has no locks: simultaneous changes "
                            "on two nodes can destroy it" },
         { "ANSWER_UNREADABLE", "its answer can't be read" },

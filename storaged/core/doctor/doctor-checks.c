@@ -137,8 +137,7 @@ static void check_unlocked_group(Doctor *d, const char *storage)
                 if (other != s && storage_config_is_enabled_on(other, d->core->node) &&
                     str_eq(storage_get_volume_group(other), vg))
                         doctor_row(d, "error", "VG_USED_TWICE", storage,
-                                   "deactivate all volumes and run `pvesm vg convert`; or make all guests use one of "
-                                   "the storages, then disable the other",
+                                   "make all guests use one of the storages, then disable the other",
                                    "storage '%s' also uses volume group %s, which has no locks: simultaneous changes "
                                    "on two nodes can destroy it",
                                    other->id, vg);

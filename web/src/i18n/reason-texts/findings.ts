@@ -67,9 +67,9 @@ export const findings: ReasonTexts = {
     'дочекайтеся кворуму; якщо проблема лишиться, див. журнал storaged',
   ],
   DO_USE_ONE_STORAGE: [
-    'alle Volumes deaktivieren und `pvesm vg convert` ausführen; oder alle Gäste auf einen der Speicher umstellen und den anderen deaktivieren',
-    '停用所有卷并运行 `pvesm vg convert`；或让所有客户机使用其中一个存储，再禁用另一个',
-    'деактивуйте всі томи й виконайте `pvesm vg convert`; або переведіть усі машини на одне сховище й вимкніть інше',
+    'alle Gäste auf einen der Speicher umstellen und den anderen deaktivieren',
+    '让所有客户机使用其中一个存储，再禁用另一个',
+    'переведіть усі машини на одне сховище й вимкніть інше',
   ],
   VG_USED_TWICE: [
     "auch Speicher '{storage}' nutzt die Gruppe {vg}, die keine Sperren hat: gleichzeitige Änderungen auf zwei Knoten können sie zerstören",
