@@ -28,7 +28,7 @@ def blocks():
 
 class Tutorial(LabCase):
     KIND = "tu"
-    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "none", "--storaged")
 
     def paste(self, n, block):
         return self.must(n, f"set -e\n{block}", timeout=PATIENCE)
@@ -45,6 +45,7 @@ class Tutorial(LabCase):
 
     def test_from_an_empty_lun_to_a_migrated_guest(self):
         find, storage, disk, start, prepare, incoming, migrate, commit = blocks()
+        wait_until(lambda: self.on(1, "pvesm lun list")[0] == 0, "the nodes have their certificates", 120, 0.5)
         self.assertIn(san.wwid(1), self.paste(1, find))
         self.paste(1, storage)
         self.assertIn("n1", self.paste(1, disk))
