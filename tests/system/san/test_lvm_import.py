@@ -38,6 +38,7 @@ class LvmImport(unittest.TestCase):
             f.write("lvm: san\n\tvgname import\n\tshared 1\n\tcontent images\n")
         self.daemon = Daemon(self.root, env=self.lockd.env)
         self.addCleanup(self.daemon.close)
+        self.addCleanup(lambda: self.daemon.stop())  # it would change files while they are removed
 
     def is_waiting(self):
         return any(r["name"] == "storage-san" and r["waiting"] for r in self.daemon.get("/nodes/localhost/locks"))
