@@ -514,7 +514,12 @@ export const reasons = catalogue({
     '其节点正在处理。',
     'Її вузол працює над цим.',
   ],
-  blocked: ['Its start has to wait.', 'Sein Start muss warten.', '其启动需要等待。', 'Її запуск має зачекати.'],
+  blocked: [
+    'Its start has to wait.',
+    'Sein Start muss warten.',
+    '其启动需要等待。',
+    'Її запуск має зачекати.',
+  ],
   retry: [
     'The last try has failed; another follows.',
     'Der letzte Versuch ist fehlgeschlagen; ein weiterer folgt.',
