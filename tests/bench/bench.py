@@ -376,6 +376,9 @@ class Bench:
     def sick(self):
         self.scale("Sick")
 
+    def failover_native(self):
+        self.scale("Failover")
+
     def rbd(self):
         import ceph_figures  # pylint: disable=import-outside-toplevel
         ceph_figures.figures(self, record)
@@ -406,7 +409,7 @@ def client(path, k, seconds):
 def main():
     names = ["commands", "storages", "raw", "qcow2", "dead", "memory", "https", "noquorum", "allocs", "migrate", "permissions",
              "login", "lvm", "rbd", "copy", "copylab", "thin", "oldgroup",
-             "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned"]
+             "mirror", "guestmigrate", "scale", "sick", "failover", "failover20", "failover_tuned", "failover_native"]
     a = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     a.add_argument("--quick", action="store_true", help="a tenth of the runs")
     a.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What everyday work costs among 30 guests and among 3000, and beside a sick node. With $PMXCFS, the former on that program.
+"""What everyday work costs among 30 guests and among 3000, and beside a sick node; and a failover of many guests.
 
+With $PMXCFS, the first of these runs on that program.
 It needs namespaces of its own, so bench.py runs it as a program and reads its lines of JSON.
 """
+import concurrent.futures
 import json
 import os
 import statistics
@@ -13,8 +15,10 @@ from collections.abc import Callable
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from hacase import HaCase
 from harness import main
 from populated import GuestNode, PmxcfsNode, Populated
+from qemuguest import counts
 
 FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
 TURNS, GUEST_TURNS = 5, 9
@@ -89,6 +93,29 @@ class Sick(Populated):  # type: ignore[misc]
         record(f"{name}: {worst}", "times", ratio, 1.5)
         delay, worst = max((s - usual[what], what) for turn in sick for what, s in turn.items())
         record(f"{name}: {worst}", "s more", delay, 3)
+
+
+class Failover(HaCase):  # type: ignore[misc]
+    """Unlike the lab's nodes, these start a program as fast as hardware does."""
+    seconds: dict[int, float] = {}
+
+    def measure(self, n_guests: int) -> None:
+        self.add_guests(**{f"guest{i}": self.n3 for i in range(n_guests)})
+        self.n3.wait_unlocked()
+        begun = time.monotonic()
+        self.n3.lose_power()
+        self.wait(lambda: all(self.running(name) for name in self.guests), "all guests have started")
+        with concurrent.futures.ThreadPoolExecutor(n_guests) as readers:
+            list(readers.map(counts, self.guests.values()))
+        self.seconds[n_guests] = time.monotonic() - begun
+        record(f"failover in namespaces, {n_guests} QEMU: power cut until all write", "s", self.seconds[n_guests])
+
+    def test_1_one_guest(self) -> None:
+        self.measure(1)
+
+    def test_2_twenty_guests(self) -> None:
+        self.measure(20)
+        record("failover in namespaces, 20 QEMU: longer than one", "s", self.seconds[20] - self.seconds[1], 10)
 
 
 for one in Populated.SICKNESSES:
