@@ -214,7 +214,7 @@ class Routine(HaWords, LabCase):
 
     def test_8_a_node_dies(self):
         with self.step():
-            yard, since, begun = self.yard(), float(self.must(2, "date +%s.%N")), time.monotonic()
+            since, begun = float(self.must(2, "date +%s.%N")), time.monotonic()
             node.power_cut(self.lab, 3)
             raw, _ = self.wait_guests(2)
             for n in 1, 2:
@@ -222,7 +222,7 @@ class Routine(HaWords, LabCase):
                 for at, text in re.findall(r"^([\d.]+) .*?: (.*)", log, re.M):
                     self.tell("during", f"{float(at) - since:5.1f} s n{n} {text[:130]}")
             self.tell("after", f"the raw guest writes on n2 after {raw.first_write - begun:.1f} s")
-        self.assertLess(raw.first_write - begun, yard.allows(30))
+        self.assertLess(raw.first_write - begun, 30)
 
 
 if __name__ == "__main__":
