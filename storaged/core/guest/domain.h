@@ -4,6 +4,8 @@
  * Defines, starts and stops the libvirt domains of this node, by name. -ESRCH: there is no such domain; -ECONNREFUSED:
  * libvirt does not answer.
  */
+#include <string.h>
+
 #include "core/job/job.h"
 
 enum domain_action {
@@ -46,6 +48,11 @@ FsSeen domain_look_all(const Core *c, const char *name);
 int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err);
 /* Whether its next start would restore its memory. */
 bool domain_has_managed_save(const Core *c, const char *name);
+/* Whether that definition gives it UEFI variables or a TPM. */
+static inline bool domain_has_firmware_state(const char *xml)
+{
+        return strstr(xml, "<nvram") || strstr(xml, " firmware='efi'") || strstr(xml, "<tpm ");
+}
 /* Whether libvirt has a hook where ours belongs. */
 bool domain_has_hook(const Core *c);
 /* Its QEMU, or 0. It does not ask libvirt. */

@@ -188,6 +188,8 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
 
         if (r >= 0 && changes_chain(g->request))
                 r = check_chain(j, g, err);
+        if (r >= 0 && (is_op(g->request, VOLUME_DELETE_SNAPSHOT) || is_op(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
+                r = in_use_check_snapshot(&g->guests, g->volid, json_get_string(g->request->args, "snapshot"), err);
         INVENTORY_EACH (guest, &g->guests) {
                 const Need *n = NULL;
                 enum in_use_verdict verdict = r < 0 ? IN_USE_PASS : in_use_judge(guest, g->volid, intent, &n, err);

@@ -293,6 +293,20 @@ int in_use_check_chain(const Inventory *v, const char *volid, const char *delete
         return overlay ? refuse_overlay(overlay, volid, err) : 0;
 }
 
+int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->owner == GUEST_LIBVIRT && n->is_in_snapshot && str_eq(n->section, name) &&
+                            need_is_on(n, volid)) {
+                                (void) refuse(g, n, volid,
+                                              "that snapshot is libvirt's; remove it with `virsh snapshot-delete`",
+                                              err);
+                                return -EBUSY;
+                        }
+        return 0;
+}
+
 int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)

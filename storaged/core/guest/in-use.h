@@ -28,6 +28,8 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
 int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err);
 /* Pure. The same for a change of the volume's chain of snapshots. `deleted` (or NULL): the id of a file that goes. */
 int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err);
+/* Pure. -EBUSY if that snapshot of the volume is part of one that libvirt has made, and would go on listing. */
+int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err);
 /* Pure. -EBUSY if a guest opens the volume by another path: QEMU would look for its snapshots beside that one. */
 int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err);
 

@@ -341,7 +341,7 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
 
         if (json_get_bool(domain, "autostart", false) && json_add_bool01(record, "autostart", true) < 0)
                 return error_oom(err);
-        if (strstr(xml, "<nvram") || strstr(xml, " firmware='efi'") || strstr(xml, "<tpm "))
+        if (domain_has_firmware_state(xml))
                 r = read_firmware(j, record, &answer, err);
         if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
                 return error_oom(err);

@@ -3,6 +3,7 @@
 #include "core/snapshot/change.h"
 
 #include "core/guest/definitions.h"
+#include "core/guest/domain.h"
 #include "core/guest/guest.h"
 #include "core/guest/inventory.h"
 #include "core/volume/removal.h"
@@ -347,8 +348,24 @@ static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
         return r;
 }
 
+/* libvirt keeps these outside the guest's disks. */
+static void mention_firmware(Job *j, const Command *c)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(domain_deinit) Domain d = { 0 };
+
+        if (c->found->owner == GUEST_LIBVIRT && job_domain_read(j, c->found->name, &d, &ignored) >= 0 &&
+            domain_has_firmware_state(d.xml ?: ""))
+                job_log(j,
+                        "warning: a snapshot has only the disks of guest %s: a rollback leaves its UEFI variables and "
+                        "TPM state as they are, so keep the recovery keys of encrypted disks at hand",
+                        c->found->id);
+}
+
 static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
+        if (c->guest && c->request.action != SNAPSHOT_REMOVE)
+                mention_firmware(j, c);
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->needs.items[0]))

@@ -87,6 +87,33 @@ class InPlace(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.assertIn("stop the guest", self.snapshot("add", "new", check=False).err)
 
+    def test_libvirts_own_snapshots_are_not_removed(self):
+        self.virsh("destroy", "web")
+        self.snapshot("add", "ours")
+        for name in "monday", "tuesday":
+            self.virsh("snapshot-create-as", "web", name)
+        for name in "monday", "tuesday":
+            self.assertIn("virsh snapshot-delete", self.snapshot("remove", name, check=False).err)
+            self.assertIn("virsh snapshot-delete", self.d.pvesm("snapshot", "remove", self.second, name, check=False).err)
+        self.snapshot("remove", "ours")
+        for name in "monday", "tuesday":
+            self.virsh("snapshot-revert", "web", name)
+            self.virsh("snapshot-delete", "web", name)
+
+    def test_a_snapshot_says_that_it_lacks_the_uefi_variables(self):
+        def said(*words):
+            done = self.snapshot(*words)
+            return done.out + done.err
+
+        self.virsh("destroy", "web")
+        self.assertNotIn("UEFI", said("add", "bios"))
+        flash = f"<loader readonly='yes' type='pflash'>{self.tmp}/code</loader><nvram>{self.tmp}/vars</nvram></os><features><acpi/></features>"
+        with open(f"{self.tmp}/uefi.xml", "w", encoding="utf-8") as f:
+            f.write(self.virsh("dumpxml", "web").replace("</os>", flash))
+        self.virsh("define", f.name)
+        for verb in "add", "rollback":
+            self.assertIn("leaves its UEFI variables", said(verb, "uefi"))
+
     def test_snapshots_and_a_larger_disk(self):
         self.d.pvesm("resize", self.second, "+16M")
         self.assertIn(str(32 << 20), self.virsh("domblkinfo", "web", "vdb"))

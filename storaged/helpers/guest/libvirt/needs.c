@@ -55,6 +55,8 @@ static json_object *find_same(const Walk *w, json_object *need)
                 json_object *known = json_get_row(w->needs, i);
                 bool is_same = !json_get(known, "snapshot") == !w->snapshot;
 
+                if (str_eq(w->role, "disk")) /* it may contain each of those snapshots */
+                        is_same &= str_eq(json_get_string(known, "section") ?: "", w->snapshot ?: "");
                 for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
                         is_same &= str_eq(json_get_string(known, members[k]), json_get_string(need, members[k]));
                 if (is_same)
