@@ -135,6 +135,20 @@ class Kills(Moving, DaemonTest):
         for step in "allocated", "named", "intended", "committed":
             self.stopped_case(step, "daemon")
 
+    def test_recovery_deletes_the_old_volume_if_the_copy_is_proven(self):
+        for step, left in ("intended", ["aa"]), ("committed", ["bb"]), ("released", ["aa", "bb"]):
+            volume = self.disk("aa")
+            data = self.read(volume)
+            self.configure(volume)
+            self.restart(f"move.{step}=kill")
+            self.d.pvesm("move", volume, "bb", "--delete", "1", check=False)
+            self.d.wait_dead()
+            self.start_daemon()
+            self.wait_settled()
+            wait_until(lambda left=left: [storage for storage in ("aa", "bb") if self.d.volids(storage)] == left, f"volumes on {left}", PATIENCE)
+            self.same(self.read(*self.configured()), data)
+            self.clear()
+
     def test_worker_dies_or_runs_out_of_space_while_writing(self):
         volume = self.disk("aa")
         for action in "kill@3", "error:28@3":

@@ -112,6 +112,7 @@ static const JsonField move_fields[] = {
         JSON_ENUM(Move, state, "state", states, JSON_REQUIRED),
         JSON_BOOL(Move, was_announced, "was_announced"),
         JSON_BOOL(Move, is_started, "is_started"),
+        JSON_BOOL(Move, deletes, "delete"),
         { 0 },
 };
 
@@ -169,6 +170,7 @@ int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct s
         if (!m || str_printf(&m->id, "%012llx", number >> 16) < 0 || str_set(&m->storage, spec->storage) < 0)
                 return error_oom(err);
         m->method = method;
+        m->deletes = spec->delete_source;
         m->spec = spec;
         *ret = TAKE(m);
         return 0;

@@ -86,6 +86,7 @@ typedef struct Move {
         enum move_state state;
         bool was_announced; /* it has been MOVE_SWITCHING */
         bool is_started;    /* the mirror may have been */
+        bool deletes;       /* the sources were not to be kept */
         MoveDisk *disks[MOVE_DISKS_MAX];
         size_t n_disks;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The end of every move, whether it succeeded, failed or was cut off by a crash: find out which copy is live, write
- * that down, and then make leases and marks agree with it. Each step can be repeated. The source is never deleted here.
+ * that down, and then make leases and marks agree with it. Each step can be repeated.
  */
 #include "core/move/parts.h"
 
@@ -289,9 +289,25 @@ static bool is_abandoned(Job *j, const Move *m)
         return node_check_quorum(job_get_core(j), NULL, &why) >= 0;
 }
 
+/*
+ * Only its mark proves that the target is still the copy. A guest without a configuration may have been started on the
+ * source since.
+ */
+static bool may_delete_sources(Job *j, const Move *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        MOVE_EACH_DISK (d, m)
+                if (!d->to || !guest_has_config(&d->source.use.guest) || marks_is_ours(j, m, d->to, &why) <= 0)
+                        return false;
+        return true;
+}
+
 static int recover(Job *j, void *data, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         Move *m = data;
+        bool deletes = m->deletes && may_delete_sources(j, m);
         int r = move_settle(j, m, err);
 
         if (r < 0)
@@ -299,6 +315,10 @@ static int recover(Job *j, void *data, struct storaged_error *err)
         MOVE_EACH_DISK (d, m)
                 log_info("the interrupted move of '%s' is settled: '%s' is live", d->from,
                          move_disk_get_volid(d, d->live));
+        MOVE_EACH_DISK (d, m) /* a path has no mark, so it may be another file by now */
+                if (deletes && d->live == SIDE_TO && !path_is_local(d->from) &&
+                    job_move_delete_old(j, d->from, &why) < 0)
+                        log_warning("the old volume '%s' was not deleted: %s", d->from, why.text);
         return 0;
 }
 
