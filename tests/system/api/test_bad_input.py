@@ -157,13 +157,12 @@ class BadInput(DaemonTest):
         self.bad("POST", self.d.at("st", "/template"), {"volume": "300/vm-300-disk-0.raw", "sync": 1}, status=anything)
         self.fails(self.d.request("POST", self.d.at("st", "/content/iso%2Flink.iso"), {"target": "local"}))
         self.fails(self.d.request("POST", self.d.at("st", "/content/300%2Fvm-300-disk-0.raw"), {"target": "local"}))
-        self.d.request("DELETE", self.d.at("st", "/content/200%2Fsecret.iso"))
+        self.d.request("DELETE", self.d.at("st", "/content/200%2Fsecret.iso"), {"sync": 1})
         with open(self.outside + "/secret.iso", encoding="ascii") as f:
             self.assertEqual(f.read(), "not yours")
         # Links may be listed and removed, but their targets must not change.
-        self.d.request("DELETE", self.d.at("st", "/content/300%2Fsubvol-300-disk-5.subvol"))
-        self.d.request("DELETE", self.d.at("st", "/content/iso%2Flink.iso"))
-        self.d.get("/version")
+        self.d.request("DELETE", self.d.at("st", "/content/300%2Fsubvol-300-disk-5.subvol"), {"sync": 1})
+        self.d.request("DELETE", self.d.at("st", "/content/iso%2Flink.iso"), {"sync": 1})
         self.assertEqual(os.listdir(self.outside), ["secret.iso"])
         with open(self.outside + "/secret.iso", encoding="ascii") as f:
             self.assertEqual(f.read(), "not yours")
