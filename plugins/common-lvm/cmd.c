@@ -240,6 +240,13 @@ int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_err
                          "list`), or if it is back, run `vgextend --restoremissing`");
 }
 
+int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err)
+{
+        const struct storaged_host *host = c->pin.host;
+
+        return c->asks_for_lock && !c->uses_dlm && !c->uses_sanlock ? host->lock(host->handle, true, err) : 0;
+}
+
 static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt, va_list ap)
 {
         AUTO(vg_writer_deinit) VgWriter writer = VG_WRITER_INIT;
@@ -249,7 +256,7 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
         if (r < 0)
                 return error_set(err, r, "out of memory");
         if (!a->report && !keeps_metadata(line))
-                r = lvm_cmd_check_whole(c, action, err) ?: vg_writer_begin(&writer, c, action, err);
+                r = lvm_cmd_check_whole(c, action, err) ?: lvm_cmd_check_lock(c, err) ?: vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
         assert(!current); /* liblvm2cmd runs one command at a time */

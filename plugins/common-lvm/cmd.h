@@ -21,6 +21,7 @@ typedef struct LvmCmd {
         bool skips_global;  /* when it starts sanlock's locks: asking for the global lock would give it to DLM */
         bool is_unlocked;   /* don't use lvmlockd: the last sanlock group is gone, and with it the global lock */
         bool skips_locks;   /* for reports only: take no lock, not even the local ones */
+        bool asks_for_lock; /* the call may lack the storage's lock, which each change of the metadata needs */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
         bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
@@ -32,6 +33,8 @@ typedef struct LvmCmd {
 } LvmCmd;
 
 void lvm_cmd_deinit(LvmCmd *c);
+/* Whether the call has the storage's lock, as far as it needs it to change the metadata. */
+int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err);
 /* Limits LVM to these devices; n == 0: the host's configuration. */
 int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n);
 

@@ -32,7 +32,7 @@ int lvm_fault(Lvm *l, const char *point, struct storaged_error *err)
 
 int lvm_before(Lvm *l, const char *point, struct storaged_error *err)
 {
-        int r = lvm_fault(l, point, err);
+        int r = lvm_cmd_check_lock(&l->cmd, err) ?: lvm_fault(l, point, err);
 
         return r == 0 ? l->host->may_commit(l->host->handle, err) : r;
 }

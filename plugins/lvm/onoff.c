@@ -49,7 +49,7 @@ static void trim_snapshots(Lvm *l, STORAGED_VOL)
         char name[LVM_NAME_MAX] = "";
 
         while (now_usec() < end && lvm_each_snapshot(l, vol, find_loose, name) > 0 &&
-               lvm_refuse_open(l, vol->name, NULL) == 0)
+               lvm_refuse_open(l, vol->name, NULL) == 0 && lvm_cmd_check_lock(&l->cmd, NULL) == 0)
                 if (lvm_refuse_open(l, name, NULL) == 0)
                         layer_trim(l, name, 0);
 }
@@ -172,9 +172,8 @@ static int activate_loose(Lvm *l, const char *name, struct storaged_error *err)
         return lvm_activate(l, name, STORAGED_ACTIVATION_SHARED, err);
 }
 
-int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
+static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
 {
-        Lvm *l = self;
         ChainWalk w = { l, mode, err };
         char base[LVM_NAME_MAX];
         int r = vg_reload(&l->state, &l->cmd, l->vg, err);
@@ -201,6 +200,17 @@ int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mod
                 drop_broken_bitmaps(l, vol);
                 trim_snapshots(l, vol);
         }
+        return r;
+}
+
+int lvm_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, struct storaged_error *err)
+{
+        Lvm *l = self;
+        int r;
+
+        l->cmd.asks_for_lock = true;
+        r = activate_volume(l, vol, snap, mode, err);
+        l->cmd.asks_for_lock = false;
         return r;
 }
 

@@ -272,6 +272,14 @@ void cluster_lock_couple(ClusterLock *first, ClusterLock *second)
         second->first = first;
 }
 
+bool cluster_lock_includes(const ClusterLock *lock, const char *prefix)
+{
+        for (; lock; lock = lock->second)
+                if (lock->queue && str_skip(lock->queue->name, prefix))
+                        return true;
+        return false;
+}
+
 ClusterLock *cluster_lock_release(ClusterLock *lock)
 {
         LockQueue *q;

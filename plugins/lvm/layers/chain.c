@@ -486,7 +486,8 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
                         err, -EBUSY,
                         "volume %s:%s: its rollback was interrupted; activate it on a single node to finish it",
                         l->storage, vol->name);
-        r = repair_one(l, name, is_rollback, err);
+        /* The holder of the storage's lock may be doing the same in chain_repair(). */
+        r = lvm_cmd_check_lock(&l->cmd, err) ?: repair_one(l, name, is_rollback, err);
         if (r == 0)
                 r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         lv = vg_find(&l->state, vol->name);

@@ -23,14 +23,23 @@
 #include "host/guest-process.h"
 #include "wire/json-build.h"
 
+#define TIDY_WAIT_USEC (2 * USEC_PER_SEC)
+
 /* --- the plugin's part */
 
+/* The worker must not wait for the storage's lock: the holder may be a call that is queued behind it. */
 static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
 {
         const JobCall *call = userdata;
+        VolumeJob *v = call->place;
 
-        return call->job ? volume_job_on_ask(call->place, question, ret, err)
-                         : error_set(err, -ESTALE, "the lock is not held any more");
+        if (!call->job)
+                return error_set(err, -ESTALE, "the lock is not held any more");
+        if (question != WORKER_WANTS_LOCK || cluster_lock_includes(v->lock, STORAGE_LOCK_PREFIX) ||
+            !storage_has_trait(config_find(v->core->config, v->storage), STORAGED_TRAIT_ACTIVATION_LOCKS))
+                return volume_job_on_ask(v, question, ret, err);
+        v->wants_storage_lock = true;
+        return error_set(err, -ENOLCK, "storage '%s': waiting for its lock", v->storage);
 }
 
 int activation_call(Job *j, VolumeJob *v, const VolumeOp *as, const char *op, json_object *args, json_object **ret,
@@ -73,6 +82,25 @@ static int call_plugin(Job *j, VolumeJob *v, const char *mode, json_object **ret
         return r == -ELOOP && v->is_disk && job_managed_get(j, v->storage, &ignored) == 0 ? 0 : r;
 }
 
+/* Repeats the call under the storage's lock if the plugin asks for that. A volume that is active waits only briefly. */
+static int call_with_locks(Job *j, VolumeJob *v, const char *mode, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r;
+
+        v->wants_storage_lock = false;
+        r = call_plugin(j, v, mode, ret, err);
+        if (!v->wants_storage_lock)
+                return r;
+        if (job_lock_volume(j, v->storage, LOCK_STORAGE, r < 0 ? LOCK_WAIT_USEC : TIDY_WAIT_USEC, &lock, &why) < 0)
+                return r < 0 ? error_set(err, why.code, "%s", why.text) : r;
+        cluster_lock_couple(v->lock, lock);
+        json_object_put(TAKE(*ret));
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        return call_plugin(j, v, mode, ret, err);
+}
+
 /* Only after a refusal is it certain that nothing was activated; after a timeout or a crash it may have been. */
 static bool is_refusal(int code)
 {
@@ -100,7 +128,7 @@ static int set_mode(Job *j, VolumeJob *v, const char *mode, bool *ret_is_unchang
                 r = job_fenceable_check(j, v->storage, err);
         *ret_is_unchanged = r < 0 || is_unreachable(v);
         if (r >= 0)
-                r = call_plugin(j, v, mode, &reply, err);
+                r = call_with_locks(j, v, mode, &reply, err);
         *ret_is_unchanged |= is_refusal(r);
         client = json_get(reply, "client");
         /* The lease notes what client of the storage this node is, in case another node has to fence it. */

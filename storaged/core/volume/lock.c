@@ -41,7 +41,7 @@ static int add_names(LockPlan *p, const StrList *storages, const char *volname)
         for (size_t i = 0; i < storages->n; i++) {
                 AUTO(freep) char *name = NULL;
                 int r = volname ? str_printf(&name, VOLUME_LOCK_PREFIX "%s:%s", storages->items[i], volname)
-                                : str_printf(&name, "storage-%s", storages->items[i]);
+                                : str_printf(&name, STORAGE_LOCK_PREFIX "%s", storages->items[i]);
 
                 if (r >= 0 && volname)
                         cluster_lock_fit_name(name);
@@ -52,18 +52,11 @@ static int add_names(LockPlan *p, const StrList *storages, const char *volname)
 }
 
 /* Whether the volume's own lock is enough for that on this storage. */
-static bool spares_storage(const Core *c, const StorageConfig *s, const char *volname, enum lock_scope scope)
+static bool spares_storage(const StorageConfig *s, enum lock_scope scope)
 {
-        AUTO(vg_record_deinit) VgRecord group = { 0 };
-
         if (storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS))
                 return scope != LOCK_STORAGE;
-        if (scope > LOCK_ACTIVATION || !storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS))
-                return false;
-        if (!str_ends_with(volname, ".qcow2"))
-                return true;
-        group_read_record(c, s, &group);
-        return group.has_locks;
+        return scope <= LOCK_ACTIVATION && storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS);
 }
 
 static int plan(Core *c, const char *storage, const char *volname, enum lock_scope scope, LockPlan *ret)
@@ -83,7 +76,7 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                         continue;
                 has_own_lock &= storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS) ||
                                 storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS);
-                is_enough = is_enough && spares_storage(c, s, volname, scope);
+                is_enough = is_enough && spares_storage(s, scope);
                 r = strlist_adds(&storages, s->id);
         }
         if (r >= 0 && storages.n == 0)

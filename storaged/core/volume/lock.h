@@ -4,6 +4,7 @@
 #include "core/job/job.h"
 
 #define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
+#define STORAGE_LOCK_PREFIX "storage-"
 
 enum lock_scope {
         LOCK_RELEASE,    /* like the next, but a whole LUN stays free: only a new holder can clash with its other ids */

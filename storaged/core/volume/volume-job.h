@@ -85,6 +85,7 @@ struct VolumeJob {
         void *userdata;
         Task *task;
         ClusterLock *lock;
+        bool wants_storage_lock;    /* its activation has asked for that in vain */
         CallLock moment;            /* without OP_LOCKED: the storage's lock, while the worker needs it */
         void (*next)(VolumeJob *j); /* after the step that runs as a job */
         Merge merge;

@@ -151,9 +151,10 @@ struct storaged_host {
         int (*may_commit)(void *handle, struct storaged_error *err);
         /*
          * Takes or releases the storage's cluster lock. For import_stream, which may run too long to hold it all the
-         * time, and for delete_snapshot, reclaim and prepare_merge while they copy; for all other calls this does
-         * nothing. Taking waits for the lock: 0, or a negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is
-         * released at the end of the call at the latest.
+         * time, and for delete_snapshot, reclaim and prepare_merge while they copy; see also
+         * STORAGED_TRAIT_ACTIVATION_LOCKS. For all other calls this does nothing. Taking waits for the lock: 0, or a
+         * negative errno (-ETIMEDOUT; -EROFS without quorum). The lock is released at the end of the call at the
+         * latest.
          */
         int (*lock)(void *handle, bool take, struct storaged_error *err);
         /*
@@ -398,8 +399,8 @@ enum storaged_trait {
          */
         STORAGED_TRAIT_VOLUME_LOCKS = 1 << 10,
         /*
-         * The same for activations and deactivations alone: of raw volumes, and of all volumes if their group is locked
-         * by lvmlockd, which then protects whatever they change in its metadata.
+         * The same for activations and deactivations alone. An activation that needs the storage's lock calls `lock`.
+         * If that fails with -ENOLCK, it fails too, or leaves that part out. It is then repeated under the lock.
          */
         STORAGED_TRAIT_ACTIVATION_LOCKS = 1 << 11,
         /*

@@ -49,7 +49,36 @@ class Leases(FenceWords, LabCase):
         self.alloc(1, 102)
         self.assertEqual(self.volumes(), ["vm-100-disk-0", "vm-102-disk-0"])
 
-    def test_4_a_frozen_node_holds_them_back_until_it_is_fenced(self):
+    def test_4_a_thin_disk_needs_the_lock_of_its_storage_only_to_change_the_metadata(self):
+        lock, volume = "/etc/pve/priv/lock/storage-ibm", "ibm:vm-110-disk-0.qcow2"
+        self.must(1, "pvesm set ibm --thin 1 --thin-step 8", timeout=120)
+        self.must(1, f"pvesm alloc ibm 110 '' 1G --format qcow2 && pvesm snapshot add {volume} daily", timeout=240)
+        self.must(1, "lvchange --addtag storaged-loose ibm/snap_vm-110-disk-0_daily.qcow2", timeout=120)  # as after a live snapshot
+
+        def version():
+            return self.must(1, "vgs --noheadings -o vg_seqno ibm", timeout=120)
+        before = version()
+        self.must(3, f"mkdir {lock}")
+        self.must(1, f"pvesm activate {volume} && pvesm migrate prepare {volume} --target n2", timeout=240)
+        self.must(2, f"pvesm activate {volume}", timeout=120)
+        self.must(1, f"pvesm migrate commit {volume}", timeout=120)
+        wait_until(lambda: not self.must(2, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", 50, 0.5)
+        self.must(2, f"pvesm deactivate {volume}", timeout=120)
+        self.assertEqual(version(), before)
+        self.must(3, f"rmdir {lock}")
+        self.assertNotIn("storaged-loose", self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume} && lvs -o lv_tags ibm", timeout=240))
+
+        self.must(1, f"lvrename ibm {volume[4:]} new-{volume[4:]}", timeout=120)  # as after a crash in a snapshot
+        before = version()
+        self.must(3, f"mkdir {lock}")
+        self.must(1, f"setsid sh -c 'pvesm activate {volume} && touch /run/active' > /dev/null 2>&1 < /dev/null &")
+        wait_until(lambda: '"waiting":1' in self.must(1, "pvesm cluster locks --output-format json"), "the activation waits", 60, 0.5)
+        self.assertEqual(version(), before)
+        self.must(3, f"rmdir {lock}")
+        wait_until(lambda: self.on(1, "test -e /run/active")[0] == 0, "the volume is active", 120, 0.5)
+        self.must(1, f"pvesm deactivate {volume} && pvesm free {volume} && pvesm set ibm --thin 0", timeout=240)
+
+    def test_5_a_frozen_node_holds_them_back_until_it_is_fenced(self):
         before = self.volumes()
         self.hold_a_write(103)
         self.fault("freeze", 3)
