@@ -152,12 +152,15 @@ static void work_run(OffloadJob *job)
                 q->result = lock_dir_drop(&q->dir);
 }
 
-/* These are needed to deal with a lost node. Their holders check them with each step, and stop without quorum. */
+/* Two locks are needed to deal with a lost node. Their holders check them with each step, and stop without quorum. */
 static bool may_break(const LockQueue *q)
 {
-        const Membership *m = q->locks->membership;
+        const ClusterLocks *l = q->locks;
 
-        return (str_eq(q->name, "storaged-ha") || str_eq(q->name, "storaged-fence")) && m && membership_is_majority(m);
+        if (!l->membership || !membership_is_majority(l->membership))
+                return false;
+        return str_eq(q->name, "storaged-ha") || str_eq(q->name, "storaged-fence") ||
+               (l->is_breakable && l->is_breakable(l->breakable_userdata, q->name));
 }
 
 static void queue_begin(LockQueue *q, enum lock_work work)

@@ -73,6 +73,8 @@ struct ClusterLocks {
         struct LockList failed;
         sd_event_source *tell_failed;
         bool is_stopping;
+        bool (*is_breakable)(void *userdata, const char *name);
+        void *breakable_userdata;
         void (*on_change)(void *userdata);
         void *userdata;
 };

@@ -125,6 +125,12 @@ void cluster_locks_set_membership(ClusterLocks *l, const Membership *m)
         l->membership = m;
 }
 
+void cluster_locks_set_breakable(ClusterLocks *l, bool (*fn)(void *userdata, const char *name), void *userdata)
+{
+        l->is_breakable = fn;
+        l->breakable_userdata = userdata;
+}
+
 void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *userdata)
 {
         l->on_change = fn;

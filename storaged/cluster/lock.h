@@ -44,6 +44,9 @@ DEFINE_CLEANUP(ClusterLocks *, cluster_locks_free)
 /* Locks of the cluster are refused at once while `m` is not quorate. NULL: only the file system decides. */
 void cluster_locks_set_membership(ClusterLocks *l, const Membership *m);
 
+/* Names further locks that a waiter removes once their holder has left the cluster. That works only on clusterfs. */
+void cluster_locks_set_breakable(ClusterLocks *l, bool (*fn)(void *userdata, const char *name), void *userdata);
+
 /* `fn` is called when a lock is requested, taken or released. It must not use the locks. */
 void cluster_locks_watch(ClusterLocks *l, void (*fn)(void *userdata), void *userdata);
 

@@ -91,6 +91,7 @@
 #include "core/storage/twins.h"
 #include "core/volume/held.h"
 #include "core/volume/hold.h"
+#include "core/volume/lock.h"
 #include "core/volume/managed.h"
 #include "core/thin/thin.h"
 #include "core/volume/migrate.h"
@@ -596,6 +597,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (schema_is_beside_pve(c->schema) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         cluster_locks_set_membership(c->locks, c->members);
+        cluster_locks_set_breakable(c->locks, volume_lock_is_breakable, c);
         if (o->lock_life_s > 0)
                 cluster_locks_set_life(c->locks, o->lock_life_s);
         r = task_store_new(&c->tasks, &c->paths, c->node, c->event, err);

@@ -196,22 +196,32 @@ class Populated(ClusterfsTest):
         QemuGuest(self, self.n3.d, 1002, [f"{self.tmp}/sh/images/{disks(1002)[0][3:]}"])
         self.has_dead_mount()
 
-    def has_died_during_a_start(self):
+    def die_at(self, step, work):
         n3 = self.n3
-        n3.qm_stop(1002)
         n3.d.stop()
-        n3.start("--gone-after", "1", env={"STORAGED_FAULTS": "lease.before-write=stop"})
+        n3.start("--gone-after", "1", env={"STORAGED_FAULTS": f"{step}=stop"})
         self.wait_reached(n3)
 
         def start():
             with contextlib.suppress(AssertionError, OSError, http.client.HTTPException):
-                n3.qm_start(1002)
+                work()
         threading.Thread(target=start, daemon=True).start()
-        wait_until(lambda: is_stopped(n3.d.pid), "n3 is about to write the lease")
+        wait_until(lambda: is_stopped(n3.d.pid), f"n3 has reached {step}")
         self.lose(n3)
 
+    def has_died_during_a_start(self):
+        self.n3.qm_stop(1002)
+        self.die_at("lease.before-write", lambda: self.n3.qm_start(1002))
+
+    def has_died_while_it_freed_a_volume(self):
+        volume = self.n3.d.alloc("sh", 800)
+        self.n3.change("activate", volume)
+        self.die_at("lease.before-remove", lambda: self.n3.free(volume))
+        self.assertIn("storage-sh", os.listdir(f"{self.n1.pve}/priv/lock"))
+
     SICKNESSES = (is_off, has_no_storaged, has_frozen_storaged, has_frozen_clusterfs, has_hung_libvirtd, has_dead_mount,
-                  has_dead_mount_in_a_snapshot, has_dead_mount_in_an_allocation, has_qemu_on_a_dead_mount, has_died_during_a_start)
+                  has_dead_mount_in_a_snapshot, has_dead_mount_in_an_allocation, has_qemu_on_a_dead_mount, has_died_during_a_start,
+                  has_died_while_it_freed_a_volume)
 
     def work_on_guest(self):
         n1, n2 = self.n1, self.n2

@@ -36,6 +36,19 @@ bool volume_locks_are_agreed(const Core *c)
         return membership_is_cluster(c->members) && membership_is_settled(c->members);
 }
 
+/*
+ * On these types the storage's lock only orders the choice of names, and a new name never replaces another. Whatever a
+ * lost node may still do to a volume is under that volume's lock, which stays.
+ */
+bool volume_lock_is_breakable(void *core, const char *name)
+{
+        const Core *c = core;
+        const char *id = str_skip(name, STORAGE_LOCK_PREFIX);
+
+        return id && storage_has_trait(config_find(c->config, id), STORAGED_TRAIT_VOLUME_LOCKS) &&
+               volume_locks_are_agreed(c);
+}
+
 static int add_names(LockPlan *p, const StrList *storages, const char *volname)
 {
         for (size_t i = 0; i < storages->n; i++) {

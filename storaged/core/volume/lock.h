@@ -21,3 +21,5 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
                     struct storaged_error *err);
 /* Whether all members are known to respect the locks and holds of volumes. Before 0.4.0 they locked only storages. */
 bool volume_locks_are_agreed(const Core *c);
+/* For cluster_locks_set_breakable(). */
+bool volume_lock_is_breakable(void *core, const char *name);
