@@ -158,7 +158,7 @@ int exports_list(Server *s, uint64_t deadline_ms, ExportFn fn, void *userdata, S
         r = rpc_connect_port_async(rpc, addr->text, port, MOUNT_PROGRAM, MOUNT_V3, on_mountd_connected, &q) == 0 ? 0
                                                                                                                  : -EIO;
         if (r == 0)
-                r = wait_reply(rpc, &q.is_done, WAIT_SILENCE_MS, deadline_ms);
+                r = wait_reply(rpc, &q.is_done, deadline_ms, NULL);
         rpc_destroy_context(rpc);
         if (r == 0)
                 r = q.status;

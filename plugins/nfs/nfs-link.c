@@ -31,6 +31,8 @@
 #include "nfs/nfs-server.h"
 #include "nfs/nfs-wait.h"
 
+#define SLOW_FOR_MS 120000u
+
 struct LinkFile {
         Link *link;
         LinkFile *next;
@@ -225,6 +227,7 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
 {
         const RemoteAddr *addr = NULL;
         uint16_t port = 0, mount_port = 0;
+        uint64_t asked_ms, heard_ms = 0;
         Call c = { 0 };
         int r;
 
@@ -244,8 +247,11 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
         if (!l->nfs)
                 return error_set(err, -ENOMEM, "out of memory");
         r = nfs_mount_async(l->nfs, addr->text, l->export_path, on_reply, &c) == 0 ? 0 : -EIO;
+        asked_ms = wait_now_ms();
         if (r == 0)
-                r = wait_reply(nfs_get_rpc_context(l->nfs), &c.is_done, WAIT_SILENCE_MS, deadline_ms);
+                r = wait_reply(nfs_get_rpc_context(l->nfs), &c.is_done, deadline_ms, &heard_ms);
+        if (r == -ETIMEDOUT && heard_ms > asked_ms + (deadline_ms - asked_ms) / 2)
+                l->slow_until_ms = heard_ms + SLOW_FOR_MS;
         if (r == 0 && c.status < 0)
                 r = c.status == -EFAULT || c.status == -EINTR ? -EPROTO : c.status;
         if (r == -EACCES && version == 3 && is_unknown_export(l, mount_port, deadline_ms))
@@ -312,7 +318,7 @@ static int call_once(Link *l, LinkBegin begin, const LinkArgs *args, LinkTake ta
                 return r;
         r = begin(l->nfs, args, on_reply, &c) == 0 ? 0 : -ECONNRESET;
         if (r == 0)
-                r = wait_reply(nfs_get_rpc_context(l->nfs), &c.is_done, WAIT_SILENCE_MS, wait_now_ms() + WAIT_TOTAL_MS);
+                r = wait_reply(nfs_get_rpc_context(l->nfs), &c.is_done, wait_now_ms() + WAIT_TOTAL_MS, NULL);
         if (r == 0)
                 r = c.status;
         if (!is_answer(r)) {
@@ -337,6 +343,7 @@ int link_call(Link *l, LinkBegin begin, const LinkArgs *args, LinkTake take, voi
 
 /* --- many requests in parallel */
 
+#define SLOW_FOR_MS 120000u
 #define BATCH_MAX 128u /* maximum number of pending requests */
 
 typedef struct Batch {
@@ -377,7 +384,7 @@ static int batch_once(Link *l, LinkStat *stats, size_t n)
                         r = -ECONNRESET;
         }
         if (r == 0)
-                r = wait_reply(nfs_get_rpc_context(l->nfs), &b.is_done, WAIT_SILENCE_MS, wait_now_ms() + WAIT_TOTAL_MS);
+                r = wait_reply(nfs_get_rpc_context(l->nfs), &b.is_done, wait_now_ms() + WAIT_TOTAL_MS, NULL);
         for (size_t i = 0; r == 0 && i < n; i++)
                 if (!is_answer(stats[i].status))
                         r = stats[i].status;

@@ -93,7 +93,7 @@ int portmap_lookup(Server *s, uint32_t program, uint32_t version, uint64_t deadl
         q.is_v6 = addr->sa.ss_family == AF_INET6;
         r = rpc_connect_async(rpc, addr->text, SERVER_PORT_PORTMAP, on_portmap_connected, &q) == 0 ? 0 : -ECONNRESET;
         if (r == 0)
-                r = wait_reply(rpc, &q.is_done, WAIT_SILENCE_MS, deadline_ms);
+                r = wait_reply(rpc, &q.is_done, deadline_ms, NULL);
         rpc_destroy_context(rpc);
         if (r == 0)
                 r = q.status;

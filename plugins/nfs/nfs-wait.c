@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <poll.h>
 
-int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t silence_ms, uint64_t deadline_ms)
+int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t deadline_ms, uint64_t *ret_heard_ms)
 {
-        uint64_t silent_until = wait_now_ms() + silence_ms;
+        uint64_t silent_until = wait_now_ms() + WAIT_SILENCE_MS;
 
         while (!*is_done) {
                 uint64_t until = silent_until < deadline_ms ? silent_until : deadline_ms;
@@ -28,7 +28,9 @@ int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t silence_ms
                 if (n <= 0)
                         continue;
                 if (p.revents & (POLLIN | POLLOUT))
-                        silent_until = wait_now_ms() + silence_ms;
+                        silent_until = wait_now_ms() + WAIT_SILENCE_MS;
+                if (ret_heard_ms && (p.revents & POLLIN))
+                        *ret_heard_ms = wait_now_ms();
                 if (rpc_service(rpc, p.revents) < 0 && !*is_done)
                         return -ECONNRESET;
         }

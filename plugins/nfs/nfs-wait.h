@@ -13,8 +13,9 @@
 #define WAIT_TOTAL_MS 60000u
 
 /*
- * Runs the loop until a callback sets *is_done. -ETIMEDOUT: nothing was received for `silence_ms`, or `deadline_ms` has
- * passed; -ECONNRESET: the connection was lost. After an error callbacks are still pending. The caller must destroy the
- * context, which runs them, before their data becomes invalid.
+ * Runs the loop until a callback sets *is_done. -ETIMEDOUT: nothing was received for WAIT_SILENCE_MS, or `deadline_ms`
+ * has passed; -ECONNRESET: the connection was lost. After an error callbacks are still pending. The caller must destroy
+ * the context, which runs them, before their data becomes invalid. `ret_heard_ms`, unless NULL, is set whenever data
+ * arrives.
  */
-int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t silence_ms, uint64_t deadline_ms);
+int wait_reply(struct rpc_context *rpc, const bool *is_done, uint64_t deadline_ms, uint64_t *ret_heard_ms);

@@ -143,6 +143,11 @@ static int use_mount_only(Nfs *n)
         return NFS_E_MOUNT_ONLY;
 }
 
+static bool is_slow(const Nfs *n)
+{
+        return netstore_is_slow(&n->net) || wait_now_ms() < n->link.slow_until_ms;
+}
+
 /* Adds the storage's name to errors of the connection. NFS_E_MOUNT_ONLY: continue as a NetStore. */
 static int check_server(Nfs *n, STORAGED_ERR)
 {
@@ -150,7 +155,7 @@ static int check_server(Nfs *n, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        if (n->is_mount_only || netstore_is_slow(&n->net))
+        if (n->is_mount_only || is_slow(n))
                 return use_mount_only(n);
         if (!n->link.nfs && mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1 && mount_version(&m))
                 link_prefer(&n->link, mount_version(&m));
@@ -392,7 +397,7 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
         /* First check the server and the export, with a timeout: mount(2) of a dead server blocks for minutes. */
         r = check_server(n, err);
         if (r != 0)
-                return r < 0 ? r : netstore_activate(n, err);
+                return r < 0 && !is_slow(n) ? r : netstore_activate(n, err);
         r = find_fresh_mount(n, &m, err);
         if (r < 0)
                 return r;

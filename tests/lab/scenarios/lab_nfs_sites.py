@@ -35,6 +35,12 @@ class Sites(LabCase):
     def wait_for_grace(self):
         wait_until(lambda: self.must(2, "cat /proc/fs/nfsd/v4_end_grace") == "Y", "the end of the grace period", 120, 1)
 
+    def delay_answers(self, ms):
+        """Only packets with the flag PSH wait: a busy server's kernel still accepts connections at once."""
+        self.must(2, f"tc qdisc add dev vec2 root handle 1: prio bands 4 && tc qdisc add dev vec2 parent 1:4 netem delay {ms}ms && "
+                     "tc filter add dev vec2 parent 1: protocol ip u32 match ip sport 2049 0xffff match u8 8 8 at 33 flowid 1:4")
+        self.addCleanup(self.must, 2, "tc qdisc del dev vec2 root")
+
     def test_1_a_directory_that_root_cannot_read(self):
         self.must(2, SERVER, timeout=120)
         self.export("squashed", 1, "root_squash")
@@ -76,15 +82,22 @@ class Sites(LabCase):
         self.add("slow")
         volume = "slow:100/vm-100-disk-0.raw"
         self.must(1, "pvesm alloc slow 100 '' 4M")
-        # Only packets with the flag PSH wait: a busy server's kernel still accepts connections at once.
-        self.must(2, "tc qdisc add dev vec2 root handle 1: prio bands 4 && tc qdisc add dev vec2 parent 1:4 netem delay 2700ms && "
-                     "tc filter add dev vec2 parent 1: protocol ip u32 match ip sport 2049 0xffff match u8 8 8 at 33 flowid 1:4")
-        self.addCleanup(self.must, 2, "tc qdisc del dev vec2 root")
+        self.delay_answers(2700)
         self.wait_status("slow", "does not answer")
         self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=240)
         self.wait_status("slow", '"active":1')
 
-    def test_5_a_server_without_4_0(self):
+    def test_5_a_slow_server_is_mounted(self):
+        self.wait_unmounted()
+        self.export("busy", 5)
+        self.add("busy")
+        volume = "busy:100/vm-100-disk-0.raw"
+        self.must(1, "pvesm alloc busy 100 '' 4M && pvesm set busy --disable 1")
+        self.wait_unmounted()
+        self.delay_answers(900)
+        self.must(1, f"pvesm set busy --disable 0 && pvesm activate {volume} && pvesm deactivate {volume}", timeout=240)
+
+    def test_6_a_server_without_4_0(self):
         self.wait_unmounted()
         self.must(2, "rpc.nfsd 0 && rpc.nfsd --no-udp --grace-time 10 -N 3 -N 4.0 4 && grep -e -4.0 /proc/fs/nfsd/versions")
         self.export("new", 6)
