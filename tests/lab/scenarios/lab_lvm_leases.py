@@ -42,7 +42,7 @@ class Leases(FenceWords, LabCase):
 
     def test_3_the_write_of_a_killed_worker_holds_the_others_back_until_it_ends(self):
         self.hold_a_write(101)
-        self.must(3, "kill -9 $(cat /run/storaged.pid) $(pidof storaged-worker)")
+        self.must(3, "kill -9 $(cat /run/storaged.pid) && { kill -9 $(pidof storaged-worker); true; }")  # idle ones end by themselves
         cluster.start_storaged(self.lab, 3)  # releases the storage's lock
         self.refused(1, "pvesm alloc ibm 102 '' 4M", "node 'n3' has not finished a change")
         self.fault("lun-good", 3, 1)
