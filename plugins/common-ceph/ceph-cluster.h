@@ -14,6 +14,7 @@
 #define CEPH_OSD_STREAM_S 60 /* the same while data is transferred: an OSD may restart meanwhile */
 #define CEPH_SHORT_MS 4200   /* watch for calls that an administrator waits for */
 #define CEPH_STATUS_MS 3000  /* for `status`: the daemon waits 3.5 s */
+#define CEPH_NOTIFY_MS 30000 /* a change of an image waits for its watchers several times, 5 s each if one has died */
 #define CEPH_LONG_MS 90000   /* for each step of a stream */
 
 typedef struct CephCluster CephCluster;

@@ -124,6 +124,15 @@ void ceph_watch_again(CephWatch *w)
         (void) pthread_mutex_unlock(&w->lock);
 }
 
+void ceph_watch_extend(CephWatch *w, unsigned limit_ms)
+{
+        (void) pthread_mutex_lock(&w->lock);
+        if (w->limit_ms < limit_ms)
+                w->limit_ms = limit_ms;
+        (void) pthread_mutex_unlock(&w->lock);
+        ceph_watch_again(w);
+}
+
 void ceph_watch_pause(CephWatch *w)
 {
         ceph_watch_end(w);

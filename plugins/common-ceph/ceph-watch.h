@@ -46,6 +46,8 @@ void ceph_watch_deinit(CephWatch *w);
 CephWatch *ceph_watch_set(CephWatch *w, unsigned limit_ms, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* Restarts the timeout. For progress callbacks. */
 void ceph_watch_again(CephWatch *w);
+/* The same, with at least this limit until the next watch is set. */
+void ceph_watch_extend(CephWatch *w, unsigned limit_ms);
 /* Stops the timeout while we wait for something other than Ceph; it restarts afterwards. */
 void ceph_watch_pause(CephWatch *w);
 void ceph_watch_resume(CephWatch *w);

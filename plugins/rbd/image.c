@@ -55,6 +55,8 @@ int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode 
                                        s->cluster.storage, name, snap);
         if (r < 0)
                 return image_fail(s, r, "open", name, err);
+        if (mode == IMAGE_WRITE) /* a guest that owns the image's lock carries a change out even if we give up */
+                ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
         *ret = image;
         return 0;
 }

@@ -100,14 +100,17 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err)
         job_undo(j);
         c->is_in_place = true;
         r = change_freeze(j, c, err) ?: change_pause(j, c, err) ?: change_fault("snap.paused", err);
-        while (r >= 0 && n < c->disks.n && (r = change_disk(j, c, &c->disks.items[n], true, err)) >= 0)
-                n++;
+        while (r >= 0 && n < c->disks.n) {
+                r = change_disk(j, c, &c->disks.items[n], true, err);
+                if (r >= 0 || r == -ETIMEDOUT) /* it may still be taken, after the guest was resumed */
+                        n++;
+        }
         settled = settle_change(j, c, &why);
         if (settled < 0)
                 job_log(j, "WARN: storaged keeps trying to resume the guest: %s", why.text);
         for (size_t i = 0; r < 0 && i < n; i++)
                 if (change_disk(j, c, &c->disks.items[i], false, &why) < 0)
-                        job_log(j, "WARN: '%s' keeps the snapshot: %s", c->disks.items[i].volname, why.text);
+                        job_log(j, "WARN: '%s' may keep the snapshot: %s", c->disks.items[i].volname, why.text);
         if (settled < 0)
                 (void) settle_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
         return r;

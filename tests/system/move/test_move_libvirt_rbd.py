@@ -60,6 +60,17 @@ class Rbd(WithLibvirt, CephTest):
         self.virsh("create", self.tmp + "/backup/domain.xml")
         self.guest.writes()
 
+    def test_changes_wait_for_a_client_that_has_died(self):
+        pool = self.add_rbd()
+        volid = self.move(self.boot(self.volid), "kube")
+        self.guest.writes()
+        for command in f"resize {volid} 64M", "guest snapshot add web monday":
+            self.python(f"image = rbd.Image(io('{pool}'), '{volid[5:]}')")  # it ends without closing that
+            self.d.pvesm(*command.split())
+        self.assertIn(str(64 << 20), self.virsh("domblkinfo", "web", "vda"))
+        self.assertIn("monday", self.d.pvesm("snapshot", "list", volid).out)
+        self.guest.writes()
+
     def test_a_target_that_libvirt_cannot_open_is_refused(self):
         self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
         self.add_rbd("space", "rbd", namespace="site")
