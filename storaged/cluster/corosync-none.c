@@ -36,3 +36,8 @@ Pulse *pulse_free(Pulse *p)
         (void) p;
         return NULL;
 }
+
+int pulse_open_channel(void)
+{
+        return -EOPNOTSUPP;
+}

@@ -20,6 +20,7 @@
 
 #include "base/clock.h"
 
+#define CHANNEL "storaged-guard"
 #define BUSY_MS 100
 #define LAST_CALL_USEC (2 * USEC_PER_SEC)
 #define THREAD_STACK (2u << 20) /* cpg_dispatch() has a buffer of 1 MiB */
@@ -38,6 +39,7 @@ typedef struct Sender {
         cpg_handle_t cpg;
         votequorum_handle_t votequorum;
         bool is_delivered;
+        void (*work)(struct Sender *s); /* returns when the connection fails */
 } Sender;
 
 /* --- in the thread */
@@ -45,7 +47,7 @@ typedef struct Sender {
 /* False if the pulse has been freed. */
 static bool rest(const Sender *s, int ms)
 {
-        return poll(&(struct pollfd) { .fd = s->fd, .events = POLLIN }, 1, ms) <= 0;
+        return poll(&(struct pollfd) { .fd = s->fd, .events = POLLRDHUP }, 1, ms) <= 0;
 }
 
 static void on_message(cpg_handle_t h, const struct cpg_name *group, uint32_t node, uint32_t pid, void *message,
@@ -58,6 +60,16 @@ static void on_message(cpg_handle_t h, const struct cpg_name *group, uint32_t no
                 ((Sender *) context)->is_delivered = true;
 }
 
+static cs_error_t multicast(const Sender *s, void *message, size_t len)
+{
+        cs_error_t r;
+
+        do
+                r = cpg_mcast_joined(s->cpg, CPG_TYPE_AGREED, &(struct iovec) { message, len }, 1);
+        while (r == CS_ERR_TRY_AGAIN && rest(s, BUSY_MS));
+        return r;
+}
+
 static bool round_trip(Sender *s)
 {
         struct pollfd fds[] = { { .fd = s->fd, .events = POLLIN }, { .fd = s->cpg_fd, .events = POLLIN } };
@@ -65,9 +77,7 @@ static bool round_trip(Sender *s)
         cs_error_t r;
 
         s->is_delivered = false;
-        do
-                r = cpg_mcast_joined(s->cpg, CPG_TYPE_AGREED, &(struct iovec) { &byte, 1 }, 1);
-        while (r == CS_ERR_TRY_AGAIN && rest(s, BUSY_MS));
+        r = multicast(s, &byte, 1);
         while (r == CS_OK && !s->is_delivered) {
                 if ((poll(fds, 2, -1) < 0 && errno != EINTR) || fds[0].revents || (fds[1].revents & POLLHUP))
                         return false;
@@ -107,6 +117,12 @@ static bool beat_and_rest(Sender *s)
         return rest(s, next > now ? (int) ((next - now) / USEC_PER_MSEC) : 0);
 }
 
+static bool join_group(Sender *s, const struct cpg_name *group)
+{
+        return cpg_context_set(s->cpg, s) == CS_OK && cpg_fd_get(s->cpg, &s->cpg_fd) == CS_OK &&
+               cpg_join(s->cpg, group) == CS_OK;
+}
+
 static bool join(Sender *s)
 {
         struct cpg_name group = { 0 };
@@ -115,11 +131,9 @@ static bool join(Sender *s)
         if (cpg_local_get(s->cpg, &node) != CS_OK)
                 return false;
         group.length = (uint32_t) snprintf(group.value, sizeof(group.value), "storaged-pulse-%u-%d", node, gettid());
-        return cpg_context_set(s->cpg, s) == CS_OK && cpg_fd_get(s->cpg, &s->cpg_fd) == CS_OK &&
-               cpg_join(s->cpg, &group) == CS_OK;
+        return join_group(s, &group);
 }
 
-/* Returns when the connection fails. */
 static void keep_beating(Sender *s)
 {
         if (cpg_initialize(&s->cpg, &(cpg_callbacks_t) { .cpg_deliver_fn = on_message }) != CS_OK)
@@ -132,12 +146,60 @@ static void keep_beating(Sender *s)
         (void) cpg_finalize(s->cpg);
 }
 
+static void pass_on(cpg_handle_t h, const void *message, size_t len)
+{
+        void *context = NULL;
+
+        if (cpg_context_get(h, &context) == CS_OK)
+                (void) send(((Sender *) context)->fd, message, len, MSG_NOSIGNAL);
+}
+
+static void on_channel_message(cpg_handle_t h, const struct cpg_name *group, uint32_t node, uint32_t pid, void *message,
+                               size_t len)
+{
+        (void) group, (void) node, (void) pid;
+        pass_on(h, message, len);
+}
+
+static void on_channel_members(cpg_handle_t h, const struct cpg_name *group, const struct cpg_address *members,
+                               size_t n_members, const struct cpg_address *left, size_t n_left,
+                               const struct cpg_address *joined, size_t n_joined)
+{
+        (void) group, (void) members, (void) n_members, (void) left, (void) n_left, (void) joined;
+        if (n_joined > 0)
+                pass_on(h, PULSE_JOINED, sizeof(PULSE_JOINED) - 1);
+}
+
+static bool relay(Sender *s, char *buffer)
+{
+        struct pollfd fds[] = { { .fd = s->fd, .events = POLLIN }, { .fd = s->cpg_fd, .events = POLLIN } };
+        ssize_t len;
+
+        if ((poll(fds, 2, -1) < 0 && errno != EINTR) || ((fds[0].revents | fds[1].revents) & ~POLLIN))
+                return false;
+        len = recv(s->fd, buffer, PULSE_MESSAGE_MAX, MSG_DONTWAIT);
+        if (len > 0 && multicast(s, buffer, (size_t) len) != CS_OK)
+                return false;
+        return cpg_dispatch(s->cpg, CS_DISPATCH_ALL) == CS_OK;
+}
+
+static void keep_relaying(Sender *s)
+{
+        AUTO(freep) char *buffer = malloc(PULSE_MESSAGE_MAX);
+
+        if (!buffer || cpg_initialize(&s->cpg, &(cpg_callbacks_t) { on_channel_message, on_channel_members }) != CS_OK)
+                return;
+        for (bool is_up = join_group(s, &(struct cpg_name) { sizeof(CHANNEL) - 1, CHANNEL }); is_up;)
+                is_up = relay(s, buffer);
+        (void) cpg_finalize(s->cpg);
+}
+
 static void *sender_run(void *userdata)
 {
         AUTO(freep) Sender *s = userdata;
 
         do
-                keep_beating(s);
+                s->work(s);
         while (rest(s, 2 * BUSY_MS));
         closep(&s->fd);
         return NULL;
@@ -146,7 +208,7 @@ static void *sender_run(void *userdata)
 /* --- on the event loop */
 
 /* Takes the descriptor if it succeeds. */
-static int sender_start(int *fd, uint64_t interval_usec)
+static int sender_start(int *fd, void (*work)(Sender *s), uint64_t interval_usec)
 {
         AUTO(freep) Sender *s = calloc(1, sizeof(*s));
         pthread_attr_t attr;
@@ -156,6 +218,7 @@ static int sender_start(int *fd, uint64_t interval_usec)
         if (r != 0)
                 return -r;
         s->fd = *fd;
+        s->work = work;
         s->interval_usec = interval_usec;
         (void) pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
         (void) pthread_attr_setstacksize(&attr, THREAD_STACK);
@@ -225,7 +288,7 @@ int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t sil
         (void) TAKE_FD(ours);
         r = sd_event_add_time(event, &p->timer, CLOCK_MONOTONIC, now_usec() + silence_usec, 0, on_silence, p);
         if (r >= 0)
-                r = sender_start(&theirs, interval_usec);
+                r = sender_start(&theirs, keep_beating, interval_usec);
         if (r >= 0)
                 *ret = TAKE(p);
         return r;
@@ -239,4 +302,16 @@ Pulse *pulse_free(Pulse *p)
         (void) sd_event_source_disable_unref(p->timer);
         free(p);
         return NULL;
+}
+
+int pulse_open_channel(void)
+{
+        AUTO(closep) int ours = -EBADF, theirs = -EBADF;
+        int pair[2];
+
+        if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+                return -errno;
+        ours = pair[0];
+        theirs = pair[1];
+        return sender_start(&theirs, keep_relaying, 0) ?: TAKE_FD(ours);
 }

@@ -7,9 +7,7 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "core/guest/agent.h"
-#include "wire/json-struct.h"
-
-#define STATUS_MAX (16u << 20)
+#include "wire/domain-xml.h"
 
 static const char *const ends[] = {
         [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
@@ -81,7 +79,7 @@ char *domain_read_status(const Core *c, const char *name)
         char *status = NULL;
 
         if (str_printf(&path, "%s/run/libvirt/qemu/%s.xml", c->paths.root, name) >= 0)
-                (void) fs_read_file(path, STATUS_MAX, &status, NULL);
+                (void) fs_read_file(path, DOMAIN_STATUS_MAX, &status, NULL);
         return status;
 }
 

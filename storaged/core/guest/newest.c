@@ -21,16 +21,22 @@
 #define QUICK_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (80 * USEC_PER_SEC)
 
-static bool is_until_end(const KnownLayers *known, uint64_t time_s)
+static bool is_until_end(const KnownLayers *known, json_object *found)
 {
-        return time_s + PUBLISH_S >= known->lost_s;
+        return MAX(known->published_s, json_get_uint(found, "written", 0)) + PUBLISH_S >= known->lost_s;
 }
 
-/* The target of the job that was copying or committing the disk. Borrowed, or NULL. */
+/* Whether an image that a quick search has missed can't matter. */
+static bool is_accounted_for(const KnownLayers *known, json_object *found)
+{
+        return !known->was_taking_snapshot && is_until_end(known, found);
+}
+
+/* The image to which the disk may have been switched. Borrowed, or NULL. */
 static const char *find_mirror(const KnownLayers *known, const Need *disk)
 {
         for (size_t i = 0; known->lost_s > 0 && i + 1 < known->mirrors->n; i += 2)
-                if (str_eq(known->mirrors->items[i], disk->volid ?: disk->path))
+                if (str_eq(known->mirrors->items[i], disk->volid) || str_eq(known->mirrors->items[i], disk->path))
                         return known->mirrors->items[i + 1];
         return NULL;
 }
@@ -95,7 +101,7 @@ static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_o
                 r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
                                     volid_get_file_name(known->scratch->items[i]), true);
         r = r < 0 ? error_oom(err) : search(j, args, ret, err);
-        if (r < 0 || is_until_end(known, MAX(known->published_s, json_get_uint(*ret, "written", 0))))
+        if (r < 0 || is_accounted_for(known, *ret))
                 return r;
         json_object_object_del(args, "born-after"); /* the file may have been made in advance */
         /* Without any time to go by, each backup of a device would count as its copy. */
@@ -142,29 +148,30 @@ int newest_judge(const Need *disk, const KnownLayers *known, json_object *found,
         const char *copy = mirror ?: json_object_get_string(json_get_row(json_get(found, "copies"), 0));
         const char *overlay = json_get_string(found, "overlay");
 
-        if (copy)
-                return error_set(err, -ENOTUNIQ,
-                                 "%s may have its last writes: if disk %s has pivoted to it, give the guest that image "
-                                 "with `virsh edit` on node '%s'; otherwise %s",
-                                 copy, disk->slot, node, known->override);
         if (json_get_bool(found, "newer-base", false))
                 return error_set(err, -ENOTUNIQ,
                                  "the base of %s may have its last writes: if a blockcommit has ended, give the guest "
                                  "that base with `virsh edit` on node '%s'; otherwise touch the overlay",
                                  disk->path, node);
+        if (copy)
+                return error_set(
+                        err, -ENOTUNIQ,
+                        "%s may have its last writes: if disk %s has switched to it, give the guest that image "
+                        "with `virsh edit` on node '%s'; otherwise %s",
+                        copy, disk->slot, node, known->override);
         if (overlay && !json_get_bool(found, "certain", false))
                 return error_set(err, -ENOTUNIQ,
                                  "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
                                  "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
                                  overlay, disk->slot, node);
-        if (is_until_end(known, MAX(known->published_s, json_get_uint(found, "written", 0))))
+        if (is_accounted_for(known, found))
                 return 0;
         if (json_get(found, "unsearched"))
                 return error_set(err, -EIO,
-                                 "its node was silent, and an image in %s, which can't be searched, may have its last "
+                                 "an image in %s, which can't be searched, may have its last "
                                  "writes: repair that storage; or if disk %s has had no snapshot or copy, %s",
                                  json_get_string(found, "unsearched"), disk->slot, known->override);
-        if (json_get_bool(found, "timeless-base", false))
+        if (json_get_bool(found, "timeless-base", false) && !is_until_end(known, found))
                 return error_set(err, -ENOTUNIQ,
                                  "its node was silent, and the base of %s may have its last writes: if a blockcommit "
                                  "has ended, give the guest that base with `virsh edit` on node '%s'; otherwise %s",

@@ -8,17 +8,19 @@
 typedef struct KnownLayers {
         uint64_t time_s;        /* when the definition was last current */
         const StrList *scratch; /* of a backup */
-        const StrList *mirrors; /* HaProfile.mirrors */
+        const StrList *mirrors; /* HaLastRun.mirrors */
         bool are_bases_idle;    /* no block job was writing to them */
         uint64_t published_s;   /* until when its node was publishing every change; 0: not known */
         uint64_t lost_s;        /* when that node was lost; 0: it was not, so only overlays and bases are looked for */
         const char *override;   /* how an administrator says that the definition is right */
+        bool was_taking_snapshot;
 } KnownLayers;
 
 /*
  * Pure. Fails unless the disk, or found["overlay"], has the newest data. `found`: see helpers/guest/layers.h. Nothing
  * newer may have been found. And the guest's node was publishing until it was lost, or the disk was being written until
- * then, or the search was complete. -ENOTUNIQ: only an administrator can tell.
+ * then, or the search was complete; during a snapshot, only the last will do. -ENOTUNIQ: only an administrator can
+ * tell.
  */
 int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
                  struct storaged_error *err);

@@ -19,7 +19,9 @@
 #include "core/job/record.h"
 #include "core/storage/storage.h"
 #include "core/volume/hold.h"
+#include "wire/image/layer-link.h"
 #include "wire/json-rows.h"
+#include "wire/protocol/guard-protocol.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
@@ -255,6 +257,19 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
+/* Once this node has replaced its own definition, it no longer knows more of the last run than the others. */
+static int replace_definition(Job *j, const char *id, const char *name, const char *xml, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        int r = job_ha_profile_read(j, id, &profile, err);
+
+        if (r >= 0 && str_eq(profile.last.node, job_get_core(j)->node)) {
+                free(TAKE(profile.last.node));
+                r = job_ha_profile_write(j, id, &profile, err);
+        }
+        return r < 0 ? r : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, xml, err);
+}
+
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         const Paths *paths = &job_get_core(j)->paths;
@@ -270,7 +285,7 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
                 if (r < 0 && r != -ESRCH)
                         return r;
         }
-        r = domain.is_persistent ? 0 : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, copy, err);
+        r = domain.is_persistent ? 0 : replace_definition(j, id, name, copy, err);
         if (r >= 0)
                 r = job_domain_restore_history(j, name, copy, !domain.is_persistent, err);
         return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
@@ -326,15 +341,16 @@ static int look_at_copy(Core *c, void *data, struct storaged_error *err)
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
 {
         Published copy = { id };
-        int r = profile->confirmed_s > 0 ? 0 : job_aside(j, look_at_copy, &copy, err);
+        int r = profile->last.confirmed_s > 0 ? 0 : job_aside(j, look_at_copy, &copy, err);
 
         if (r >= 0)
-                *ret = profile->confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
+                *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
         return r;
 }
 
-/* storaged's own moves and merges leave a mark of their pivot. */
-static int note_mirror(Job *j, const Need *disk, StrList *mirrors, struct storaged_error *err)
+/* storaged's own moves and merges leave a mark of their pivot. `from` NULL: the disk itself. */
+static int note_mirror(Job *j, const Need *disk, const char *from, const char *to, StrList *mirrors,
+                       struct storaged_error *err)
 {
         GuestVolumeState state = { 0 };
         Holds holds = { 0 };
@@ -344,65 +360,129 @@ static int note_mirror(Job *j, const Need *disk, StrList *mirrors, struct storag
                 return error_oom(err);
         if (r < 0 || state.is_moving || holds.of[HOLD_SNAPSHOTS].node[0])
                 return r;
-        if (strlist_adds(mirrors, disk->volid ?: disk->path ?: "") < 0 ||
-            strlist_adds(mirrors, json_get_string(disk->mirror, "path") ?: "the target of its block job") < 0)
+        if (strlist_adds(mirrors, from ?: disk->volid ?: disk->path ?: "") < 0 || strlist_adds(mirrors, to) < 0)
                 return error_oom(err);
         return 0;
 }
 
-/*
- * With these notes, the next owner can tell the traces of known work from a change that was not published. Only a
- * guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.
- */
-static int note_work(Job *j, const char *id, const Portable *p, uint64_t read_s, bool is_changed, HaProfile *ret,
+/* With these notes, the next owner can tell the traces of known work from a change that was not published. */
+static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun *before, HaLastRun *ret,
                      struct storaged_error *err)
 {
         AUTO(freep) char *status = domain_read_status(job_get_core(j), p->guest.name);
-        AUTO(ha_profile_deinit) HaProfile before = { 0 };
-        int r = job_ha_profile_read(j, id, &before, err);
+        int r = str_set(&ret->node, job_get_core(j)->node) < 0 ? error_oom(err) : 0;
 
-        if (!p->domain.is_active) {
-                ret->confirmed_s = before.confirmed_s;
-                ret->has_block_job = before.has_block_job;
-                ret->has_idle_bases = before.has_idle_bases;
-                ret->scratch = before.scratch;
-                ret->mirrors = before.mirrors;
-                before.scratch = before.mirrors = STRLIST_INIT;
-                return r < 0 || !is_changed ? r : job_definition_get_time(j, id, &before, &ret->confirmed_s, err);
-        }
         ret->has_block_job = status && strstr(status, "<blockjob ");
         ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
+        ret->is_taking_snapshot = status && domain_xml_is_taking_snapshot(status);
         GUEST_EACH_NEED (n, &p->guest) {
-                if (before.confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
+                if (before->confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
                         ret->confirmed_s = read_s;
                 if (n->role == NEED_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
                         return error_oom(err);
                 if (r >= 0 && n->mirror)
-                        r = note_mirror(j, n, &ret->mirrors, err);
+                        r = note_mirror(j, n, NULL, json_get_string(n->mirror, "path") ?: "the target of its block job",
+                                        &ret->mirrors, err);
         }
         return r;
 }
 
+static int note_switch(Job *j, const Need *disk, const DomainDisk *defined, const DomainDisk *live, StrList *mirrors,
+                       struct storaged_error *err)
+{
+        bool is_same;
+        int r = 0;
+
+        if (!defined || !live || layer_is_stand_in(live->image))
+                return 0;
+        is_same = str_eq(layer_skip_detour(live->image), layer_skip_detour(defined->image));
+        if (!is_same)
+                r = note_mirror(j, disk, NULL, live->image, mirrors, err);
+        if (r >= 0 && live->mirror)
+                r = note_mirror(j, disk, is_same ? NULL : live->image, live->mirror, mirrors, err);
+        return r;
+}
+
+/* The guard of its last node may have seen more than storaged has published there. That of 0.3.0 replaces no note. */
+static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct storaged_error *err)
+{
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        const Core *c = job_get_core(j);
+        int r = guard_note_read(c->paths.root, p->domain.uuid, &note, err);
+
+        if (r < 0 || note.status_ns <= last->status_ns || (last->status_ns == 0 && ha_has_older_node(c)))
+                return r;
+        if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
+                return error_oom(err);
+        last->status_ns = note.status_ns;
+        last->is_taking_snapshot = note.domain.is_taking_snapshot;
+        strlist_deinit(&last->mirrors);
+        GUEST_EACH_NEED (n, &p->guest)
+                if (r >= 0 && need_is_drive(n))
+                        r = note_switch(j, n, domain_disks_find(&defined, n->slot),
+                                        domain_disks_find(&note.domain, n->slot), &last->mirrors, err);
+        return r;
+}
+
+/* Only a guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.
+ */
+static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed, HaProfile *stored,
+                     struct storaged_error *err)
+{
+        int r = is_changed ? job_definition_get_time(j, id, stored, &stored->last.confirmed_s, err) : 0;
+
+        if (r >= 0)
+                r = take_guards_note(j, p, &stored->last, err);
+        if (r >= 0 && stored->last.mirrors.n == 0 && str_set(&stored->last.node, job_get_core(j)->node) < 0)
+                return error_oom(err);
+        return r;
+}
+
+/*
+ * The profile comes first, because the proofs must cover every storage that the copy names. But what it says of the
+ * last run, such as a job that was about to pivot, has to stay for as long as the old copy does.
+ */
+static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed, const HaProfile *profile,
+                      const HaLastRun *before, struct storaged_error *err)
+{
+        HaProfile first = *profile;
+        int r;
+
+        if (is_changed || !p->domain.is_active)
+                first.last = *before;
+        r = job_ha_profile_write(j, id, &first, err) ?: job_ha_definition_write(j, id, p->domain.xml, err);
+        return r >= 0 && is_changed && p->domain.is_active ? job_ha_profile_write(j, id, profile, err) : r;
+}
+
 static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
-        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 }, stored = { 0 };
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO(freep) char *agreed = NULL;
         const Paths *paths = &job_get_core(j)->paths;
         const uint64_t read_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
-        int r = job_portable_read(j, name, &p, err);
+        bool is_changed;
+        int r;
 
+        profile.last.status_ns = domain_look(job_get_core(j), "run", name).mtime_ns;
+        r = job_portable_read(j, name, &p, err);
         if (r < 0)
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: note_work(j, id, &p, read_s, agreed && !str_eq(agreed, p.domain.xml), &profile, err);
+        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
-        /* The profile first: the proofs must cover every storage that the copy names. */
-        r = job_ha_profile_write(j, id, &profile, err) ?: job_ha_definition_write(j, id, p.domain.xml, err) ?: job_domain_publish(j, name, err);
+        is_changed = agreed && !str_eq(agreed, p.domain.xml);
+        if (p.domain.is_active)
+                r = note_work(j, &p, read_s, &stored.last, &profile.last, err);
+        else
+                r = note_rest(j, id, &p, is_changed, &stored, err);
+        if (r >= 0)
+                r = write_copy(j, id, &p, is_changed, &profile, &stored.last, err) ?: job_domain_publish(j, name, err);
         if (r < 0 || str_eq(agreed, p.domain.xml))
                 return r;
         return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);

@@ -25,8 +25,9 @@ static int on_change(sd_event_source *source, const struct inotify_event *event,
 {
         const Watch *w = userdata;
 
-        (void) source, (void) event;
-        duty_want(w->core, w->duty, 0);
+        (void) source;
+        if (event->len == 0 || str_eq(event->name, basename(GUARD_STATE)))
+                duty_want(w->core, w->duty, 0);
         return 0;
 }
 

@@ -18,26 +18,31 @@
 
 void guard_drop_guest(Guard *g, size_t index)
 {
+        guard_release(g, &g->state.guests.items[index]);
         json_struct_deinit(guard_guest_fields, &g->state.guests.items[index]);
         VEC_REMOVE(&g->state.guests, index);
 }
 
-int guard_save(Guard *g, struct storaged_error *err)
+int guard_write(const Guard *g, const char *name, const char *text)
 {
         AUTO(closep) int fd = openat(g->directory, "state.new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        int r = fd < 0 ? -errno : 0;
+        int r = fd < 0 ? -errno : fs_write_all(fd, text, strlen(text));
+
+        return r >= 0 && renameat(g->directory, "state.new", g->directory, name) < 0 ? -errno : r;
+}
+
+int guard_save(Guard *g, struct storaged_error *err)
+{
         AUTO_JSON *o = NULL;
         const char *text;
+        int r;
 
         g->state.timeout_s = g->rules.timeout_s;
         g->state.is_paused = g->rules.is_paused;
         g->state.is_condemned = g->rules.is_condemned;
         o = json_struct_new(guard_state_fields, &g->state);
         text = o ? json_text(o) : NULL;
-        if (r >= 0)
-                r = text ? fs_write_all(fd, text, strlen(text)) : -ENOMEM;
-        if (r >= 0 && renameat(g->directory, "state.new", g->directory, basename(GUARD_STATE)) < 0)
-                r = -errno;
+        r = text ? guard_write(g, basename(GUARD_STATE), text) : -ENOMEM;
         g->is_saved = r >= 0;
         return r < 0 ? error_set(err, r, "can't write %s" GUARD_STATE ": %s", g->root, strerror(-r)) : 0;
 }
@@ -138,8 +143,10 @@ static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
 
         (void) usec;
         guard_act(g);
+        guard_notes_tick(g);
         if (!g->state.is_in_charge && g->device < 0 && now_usec() > g->wanted_usec + IDLE_USEC) {
                 g->pulse = pulse_free(g->pulse);
+                guard_notes_close(g);
                 return sd_event_source_set_enabled(source, SD_EVENT_OFF);
         }
         return sd_event_source_set_time(source, now_usec() + HA_PULSE_INTERVAL_USEC);
@@ -154,6 +161,8 @@ int guard_wake(Guard *g, struct storaged_error *err)
                 r = sd_event_source_set_enabled(g->timer, SD_EVENT_ON);
         if (r >= 0 && !g->pulse)
                 r = pulse_new(&g->pulse, g->event, BEAT_USEC, IDLE_USEC, on_beat, g);
+        if (r >= 0 && !g->channel)
+                r = guard_notes_open(g);
         return r < 0 ? error_set(err, r, "can't send messages through Corosync: %s", strerror(-r)) : 0;
 }
 
@@ -204,6 +213,7 @@ int guard_open(Guard *g, struct storaged_error *err)
 void guard_close(Guard *g)
 {
         (void) pulse_free(g->pulse);
+        guard_notes_close(g);
         (void) sd_event_source_disable_unref(g->timer);
         guard_state_deinit(&g->state);
         closep(&g->device);

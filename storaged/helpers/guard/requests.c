@@ -32,7 +32,10 @@ static void drop_ended(Guard *g)
 static int put(Guard *g, GuardGuest *guest, struct storaged_error *err)
 {
         GuardGuest *old = find(g, guest->id);
+        const bool is_same = old && old->pid == guest->pid;
 
+        guest->disks = is_same ? old->disks : 0;
+        guest->held_usec = is_same ? old->held_usec : 0;
         if (old) {
                 json_struct_deinit(guard_guest_fields, old);
                 *old = *guest;
@@ -153,7 +156,9 @@ static int name(Guard *g, GuardRequest *q, struct storaged_error *err)
         if (!guest_runs(&q->guest))
                 return error_set(err, -ESRCH, "'%s' has no process", q->guest.id);
         q->guest.is_starting = false;
-        return put(g, &q->guest, err);
+        r = put(g, &q->guest, err);
+        guard_notes_scan(g);
+        return r;
 }
 
 static int forget(Guard *g, const GuardRequest *q, struct storaged_error *err)

@@ -508,12 +508,27 @@ static int check_bases(const char *image, json_object *args, json_object *answer
         return 0;
 }
 
-static bool is_newer_than(const char *image, const char *other)
+/* Outside the shared storages, this node may have a file of its own with that name. */
+static bool is_shared(const char *real, json_object *args)
+{
+        JSON_EACH (tree, json_get(args, "trees")) {
+                AUTO(lookup_deinit) Lookup top = { 0 };
+
+                if (lookup_path(json_object_get_string(tree), &top) >= 0 &&
+                    str_skip(str_skip(real, top.real) ?: "", "/"))
+                        return true;
+        }
+        return false;
+}
+
+static bool is_up_to_date(const char *image, const char *other, json_object *args)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
 
-        return path_is_local(other) && lookup_path(other, &found) >= 0 && S_ISREG(found.st.st_mode) &&
-               get_mtime_ns(image) > get_mtime_ns(found.real);
+        if (!path_is_local(other) || lookup_path(other, &found) < 0 || !S_ISREG(found.st.st_mode))
+                return false;
+        return str_eq(image, found.real) ||
+               (get_mtime_ns(image) > get_mtime_ns(found.real) && is_shared(found.real, args));
 }
 
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err)
@@ -524,8 +539,6 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
         bool is_certain = true;
         int r = (*ret = json_object_new_object()) ? 0 : -ENOMEM;
 
-        if (r == 0 && top && mirror)
-                r = json_add_bool01(*ret, "older-mirror", is_newer_than(top, mirror));
         if (r == 0 && top && json_get_bool(args, "idle-base", false))
                 r = check_bases(top, args, *ret);
         for (unsigned depth = 1; r == 0 && top && is_certain; depth++) {
@@ -533,7 +546,9 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
                 char shown[PATH_MAX];
                 const char *next;
 
-                r = list_newer(top, args, *ret, &newer);
+                if (mirror && is_up_to_date(top, mirror, args))
+                        r = json_add_bool01(*ret, "older-mirror", true);
+                r = r ?: list_newer(top, args, *ret, &newer);
                 if (newer.n == 0)
                         break;
                 next = newer.items[0];

@@ -24,7 +24,7 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
  * "copies": those that have its size, by args["format"] or args["size"], and were made until args["born-before"].
  * "unsearched"?: a tree that could not be read to its end; unless args["patient"], within two seconds.
  * "written": when the disk or that overlay was; 0: it is no file.
- * "older-mirror"?: args["mirror"] is a file that was last written before the disk.
+ * "older-mirror"?: args["mirror"] is in that chain, or is a file in a tree that was last written before it.
  * With args["idle-base"], "newer-base"?: a layer below it was written that late; "timeless-base"?: one is no file.
  */
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);

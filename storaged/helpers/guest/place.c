@@ -14,6 +14,7 @@
 #include "base/macro.h"
 #include "base/mounts.h"
 #include "helpers/guest/lookup.h"
+#include "wire/image/layer-link.h"
 #include "wire/guest.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
@@ -378,13 +379,6 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
         return n;
 }
 
-const char *place_skip_detour(const char *path)
-{
-        while (str_skip(path, PLACE_DETOUR "/"))
-                path += strlen(PLACE_DETOUR);
-        return path;
-}
-
 /* The file may be on a storage by the path that another mount gives it. */
 static int collect_by_mounts(json_object *places, const char *real, json_object *volids)
 {
@@ -410,7 +404,7 @@ int place_find(json_object *places, const char *name, json_object *volids)
         const char *path = json_get_string(file, "path");
 
         if (r >= 0 && path)
-                r = collect(places, name, place_skip_detour(path), false, volids);
+                r = collect(places, name, layer_skip_detour(path), false, volids);
         /* udev's names belong to no storage, so others may offer that LUN, too. */
         if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
                 r = resolve(places, path, &real);
@@ -421,7 +415,7 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
                 r = collect_by_mounts(places, real.items[0], volids);
         if (r == 0 && real.n == 0 && path_is_local(path) && !path_is_device(path))
-                r = collect_loose(places, place_skip_detour(path), true, volids);
+                r = collect_loose(places, layer_skip_detour(path), true, volids);
         return r < 0 ? r : 0;
 }
 

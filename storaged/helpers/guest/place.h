@@ -22,6 +22,3 @@ int place_describe(json_object *places, const char *name, json_object *disk);
  * show: a second mount, or a linked directory.
  */
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row);
-
-#define PLACE_DETOUR "/." /* before a path, it makes another spelling of it */
-const char *place_skip_detour(const char *path);

@@ -5,4 +5,21 @@
  * read-only or writable. So the guest first gets links that follow each image: LAYER_LINKS/GROUP@VOLUME@UUID. They
  * exist on one node only. libvirt's hook turns them back into /dev/GROUP/VOLUME when the guest arrives elsewhere.
  */
+#include "base/str.h"
+
 #define LAYER_LINKS "/dev/storaged/layers"
+#define LAYER_PARKING "/var/lib/libvirt/images/storaged-" /* the empty overlays on which a guest gets its links */
+#define LAYER_DETOUR "/."                                 /* before a path, it makes another spelling of it */
+
+/* Whether the guest has this path only for the time of such a change. */
+static inline bool layer_is_stand_in(const char *path)
+{
+        return str_skip(path, LAYER_LINKS "/") || strstr(path, LAYER_PARKING);
+}
+
+static inline const char *layer_skip_detour(const char *path)
+{
+        while (str_skip(path, LAYER_DETOUR "/"))
+                path += strlen(LAYER_DETOUR);
+        return path;
+}

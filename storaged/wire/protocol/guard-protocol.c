@@ -24,6 +24,15 @@ const JsonField guard_guest_fields[] = {
         JSON_STRING(GuardGuest, cgroup, "cgroup"),
         JSON_BOOL(GuardGuest, is_starting, "starting"),
         JSON_STRING(GuardGuest, suspended, "suspended"),
+        JSON_UINT(GuardGuest, disks, "disks"),
+        JSON_UINT(GuardGuest, held_usec, "held"),
+        { 0 },
+};
+
+const JsonField guard_note_fields[] = {
+        JSON_STRUCT(GuardNote, domain, "domain", domain_disks_fields, JSON_REQUIRED),
+        JSON_UINT(GuardNote, status_ns, "status-time"),
+        JSON_UINT(GuardNote, held_usec, "held"),
         { 0 },
 };
 
@@ -60,25 +69,50 @@ void guard_request_deinit(GuardRequest *q)
         json_struct_deinit(guard_request_fields, q);
 }
 
-int guard_state_read(const char *root, GuardState *ret, struct storaged_error *err)
+void guard_note_deinit(GuardNote *n)
 {
-        AUTO(freep) char *path = NULL, *text = NULL;
+        json_struct_deinit(guard_note_fields, n);
+}
+
+/* 1, or 0 if there is no such file. */
+static int read_struct(const char *path, const JsonField *fields, void *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
         AUTO_JSON *o = NULL;
         size_t len = 0;
-        int r = str_printf(&path, "%s" GUARD_STATE, root);
+        int r = fs_read_file(path, GUARD_STATE_SIZE_MAX, &text, &len);
 
-        *ret = (GuardState) { 0 };
-        if (r >= 0)
-                r = fs_read_file(path, GUARD_STATE_SIZE_MAX, &text, &len);
-        if (r == -ENOENT) {
-                ret->is_paused = true;
+        if (r == -ENOENT)
                 return 0;
-        }
         if (r >= 0)
                 r = json_parse(text, len, &o);
         if (r >= 0)
-                r = json_struct_read(guard_state_fields, o, ret, NULL);
-        return r < 0 ? error_set(err, r, "can't read %s" GUARD_STATE ": %s", root, strerror(-r)) : 0;
+                r = json_struct_read(fields, o, ret, NULL);
+        return r < 0 ? error_set(err, r, "can't read %s: %s", path, strerror(-r)) : 1;
+}
+
+int guard_state_read(const char *root, GuardState *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        *ret = (GuardState) { 0 };
+        if (str_printf(&path, "%s" GUARD_STATE, root) < 0)
+                return error_oom(err);
+        r = read_struct(path, guard_state_fields, ret, err);
+        ret->is_paused |= r == 0;
+        return r < 0 ? r : 0;
+}
+
+int guard_note_read(const char *root, const char *uuid, GuardNote *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r;
+
+        if (str_printf(&path, "%s" GUARD_DIRECTORY "/" GUARD_NOTE, root, uuid) < 0)
+                return error_oom(err);
+        r = read_struct(path, guard_note_fields, ret, err);
+        return r < 0 ? r : 0;
 }
 
 int guard_receive(int socket, uint8_t *ret_type, json_object **ret, int *ret_fd)

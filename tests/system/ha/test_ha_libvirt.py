@@ -521,6 +521,66 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_runs("web", self.n2, self.n3)
 
+    def wait_noted(self, text):
+        self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*"))
+                              for n in self.nodes), "all guards know of " + text)
+
+    def add_and_silence_n1(self):
+        self.add()
+        self.wait_reported()
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+
+    def test_the_guard_tells_of_a_pivot_that_no_search_would_find(self):
+        self.add_and_silence_n1()
+        copy = Path(self.tmp, "local.raw")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait", "--pivot")
+        counts(str(copy))
+        self.cut_silent_n1()
+        os.utime(copy, (1, 1))  # the other nodes' own old file of that name
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.n1.power_on()
+        self.wait(lambda: self.n1.runs("web"), "it returns to its disk")
+        self.assertIn(str(copy), self.n1.virsh("domblklist", "web").out)
+
+    def test_the_guard_tells_of_an_overlay_on_a_storage_that_is_gone(self):
+        self.add_storage("other")
+        self.add_and_silence_n1()
+        overlay = Path(self.tmp, "other/web.qcow2")
+        self.n1.virsh("snapshot-create-as", "web", "late", "--disk-only", "--no-metadata", "--diskspec", f"vda,file={overlay}")
+        counts(str(overlay))
+        self.cut_silent_n1()
+        overlay.parent.rename(Path(self.tmp, "away"))
+        overlay.parent.symlink_to(self.dead.path)
+        self.addCleanup(self.dead.resume)
+        self.dead.hang()
+        self.wait_held_back(f"{overlay} may have its last writes")
+
+    def test_the_guard_holds_a_guest_whose_snapshot_it_cannot_tell_of(self):
+        self.watchdog_s = 140  # so that nothing else freezes it
+        Path(self.n1.pve, "cluster.cfg").write_text("fencing: auto\nfence-delay: 100\nwatchdog-timeout: 140\n")
+        self.add()
+        self.wait_reported()
+        self.n1.stop_network()
+        self.wait(lambda: self.n1.online() == ["n1"], "n1 is alone")
+        with ThreadPoolExecutor() as pool:
+            snapshot = pool.submit(self.n1.virsh, "snapshot-create-as", "web", "late", "--disk-only", "--no-metadata")
+            self.wait(lambda: not self.n1.runs("web"), "it is frozen")
+            self.n1.start_network()
+            snapshot.result()
+        self.wait_noted(".late")
+        self.wait(lambda: self.n1.runs("web"), "it goes on")
+
+    def test_its_old_node_knows_that_a_copy_has_not_pivoted(self):
+        self.add_and_silence_n1()
+        copy = Path(self.tmp, "local.raw")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait")
+        self.wait_noted(copy.name)
+        self.cut_silent_n1()
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.n1.power_on()
+        self.wait_runs("web", self.n1)
+
     def test_a_storage_that_hangs_holds_back_only_the_guest_of_a_silent_node(self):
         self.n1.d.post("/storage", type="dir", storage="slow", path=self.dead.path, shared=1, content="images", force=1)
         self.add()

@@ -10,6 +10,7 @@
 #include "core/guest/portable.h"
 #include "core/ha/failover/disks.h"
 #include "core/ha/store/identity.h"
+#include "wire/domain-xml.h"
 #include "core/volume/lease.h"
 
 #define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
@@ -223,11 +224,47 @@ static void a_start_needs_evidence_that_the_disk_is_the_newest(void **state)
         assert_string_equal(judge(1000, &job, "{'older-mirror': 1}"), "");
 }
 
+static void a_snapshot_under_way_needs_a_complete_search(void **state)
+{
+        const KnownLayers known = { .mirrors = &STRLIST_INIT,
+                                    .published_s = 1000,
+                                    .lost_s = 1000,
+                                    .override = "",
+                                    .was_taking_snapshot = true };
+        const Need disk = { .slot = "vda", .path = "/filer/a.raw" };
+        AUTO_JSON *found = json_tokener_parse("{'unsearched': '/nas', 'written': 1000}");
+
+        (void) state;
+        assert_int_equal(newest_judge(&disk, &known, found, "n2", NULL), -EIO);
+        json_object_object_del(found, "unsearched");
+        assert_int_equal(newest_judge(&disk, &known, found, "n2", NULL), 0);
+}
+
+static void a_status_file_names_the_images_in_use(void **state)
+{
+        const char *xml = "<domstatus state='running' pid='42'><job type='none' async='snapshot'/>"
+                          "<disk name='vda'><source file='/job'/></disk><domain type='kvm'><uuid>0a-1b</uuid><devices>"
+                          "<disk type='block'><source dev='/dev/a&amp;b'/><backingStore><source file='/base'/>"
+                          "</backingStore><mirror type='network'><source protocol='rbd' name='pool/b'/></mirror>"
+                          "<target dev='vda'/></disk></devices>";
+        AUTO(domain_disks_deinit) DomainDisks d = { 0 };
+
+        (void) state;
+        assert_int_equal(domain_xml_read_pid(xml), 42);
+        assert_int_equal(domain_xml_read_disks(xml, &d), 0);
+        assert_true(d.is_taking_snapshot && d.all.n == 1);
+        assert_string_equal(d.uuid, "0a-1b");
+        assert_string_equal(domain_disks_find(&d, "vda")->image, "/dev/a&b");
+        assert_string_equal(domain_disks_find(&d, "vda")->mirror, "pool/b");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(disks_must_be_shared),
                 cmocka_unit_test(a_start_needs_evidence_that_the_disk_is_the_newest),
+                cmocka_unit_test(a_snapshot_under_way_needs_a_complete_search),
+                cmocka_unit_test(a_status_file_names_the_images_in_use),
                 cmocka_unit_test(local_state_and_devices_are_refused),
                 cmocka_unit_test(a_profile_names_each_storage_once),
                 cmocka_unit_test(a_profile_shows_what_was_added_after_the_check),

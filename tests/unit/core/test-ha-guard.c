@@ -124,6 +124,18 @@ static void a_soft_reboot_counts_as_a_boot(void **state)
         assert_false(ha_node_is_stopping(&n));
 }
 
+static void a_held_guest_goes_on_only_with_a_pulse(void **state)
+{
+        HaGuard g = in_cluster();
+
+        (void) state;
+        assert_false(ha_guard_ends_hold(&g, T0, false, T0));
+        assert_true(ha_guard_ends_hold(&g, T0, true, T0));
+        assert_false(ha_guard_ends_hold(&g, T0, true, T0 + 7 * S));
+        ha_guard_note_pulse(&g, T0 + 7 * S);
+        assert_true(ha_guard_ends_hold(&g, T0, false, T0 + 7 * S));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -132,6 +144,7 @@ int main(void)
                 cmocka_unit_test(disarmed_it_pauses_nothing_and_condemned_it_kills),
                 cmocka_unit_test(the_timeout_must_outlast_corosync_by_four_seconds),
                 cmocka_unit_test(the_gate_admits_only_the_owner_and_the_target),
+                cmocka_unit_test(a_held_guest_goes_on_only_with_a_pulse),
                 cmocka_unit_test(a_soft_reboot_counts_as_a_boot),
         };
 

@@ -167,14 +167,18 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, stru
         AUTO_JSON *args = json_object_new_object();
         json_object *tops = json_ensure(args, "tops", json_object_new_object);
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        KnownLayers known = { .scratch = &profile.scratch,
-                              .mirrors = &profile.mirrors,
+        KnownLayers known = { .scratch = &profile.last.scratch,
+                              .mirrors = &profile.last.mirrors,
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
                               .override = "set its state to disabled, and then to started" };
         int r = job_ha_profile_read(j, g->id, &profile, err) ?: job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
 
-        known.are_bases_idle = profile.confirmed_s > 0 && (!profile.has_block_job || profile.has_idle_bases);
+        if (str_eq(profile.last.node, job_get_core(j)->node)) /* libvirt notes a pivot in the definition */
+                strlist_deinit(&profile.last.mirrors);
+        known.was_taking_snapshot = profile.last.is_taking_snapshot;
+        known.are_bases_idle =
+                profile.last.confirmed_s > 0 && (!profile.last.has_block_job || profile.last.has_idle_bases);
         if (r >= 0)
                 r = tops ? job_newest_find(j, &p.guest, &known, tops, err) : error_oom(err);
         if (r < 0 || json_object_object_length(tops) == 0)

@@ -172,7 +172,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         }
         f->is_tied = profile->tie != NULL;
         f->n_optional = profile->n_optional;
-        f->has_block_job = profile->has_block_job;
+        f->has_block_job = profile->last.has_block_job;
         f->memory = profile->memory;
         f->can_migrate = profile->can_migrate;
         f->start_order = position;

@@ -51,6 +51,12 @@ bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
         return true;
 }
 
+bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec)
+{
+        return g->timeout_s == 0 ||
+               (has_pulse(g, now_usec) && (has_note_returned || g->pulse_usec > held_usec + HA_PULSE_AGE_MAX_USEC));
+}
+
 static unsigned round_up_s(uint64_t usec)
 {
         return (unsigned) ((usec + USEC_PER_SEC - 1) / USEC_PER_SEC);

@@ -46,6 +46,11 @@ HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f);
 bool ha_guard_consents(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
 /* Ends the pause, if storaged has joined (agent.h) after `asked_usec`. True: thaw the guests. False: join again. */
 bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec);
+/*
+ * Whether a guest may go on that was frozen at `held_usec` until the other nodes have a note. A minority hears its own
+ * notes, too. Later pulses also count, so that a lost note can't stop a guest in a healthy cluster.
+ */
+bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec);
 /* The shortest timeout that ha_guard_check_timeout() accepts. */
 unsigned ha_guard_get_least_timeout(uint64_t stall_usec);
 /* -ERANGE if the timeout is so short that the survivors would pause while Corosync drops a node, in `stall_usec`. */

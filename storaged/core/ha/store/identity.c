@@ -6,16 +6,14 @@
 #include "core/config/config.h"
 #include "core/ha/store/report.h"
 #include "core/job/record.h"
+#include "wire/domain-xml.h"
 #include "wire/guest.h"
 
-/* libvirt has formatted the XML: the domain's own UUID comes before its metadata and devices. */
 static HaUuid find_uuid(const char *xml)
 {
-        const char *domain = xml ? strstr(xml, "<domain ") : NULL, *element = domain ? strstr(domain, "<uuid>") : NULL;
-        HaUuid uuid = { "" };
+        HaUuid uuid;
 
-        if (element)
-                (void) sscanf(element, "<uuid>%36[0-9a-f-]", uuid.text);
+        domain_xml_read_uuid(xml, uuid.text);
         return uuid;
 }
 
@@ -41,22 +39,6 @@ HaUuid ha_uuid_read_local(const Core *c, const char *name)
         return find_uuid(xml);
 }
 
-static void unescape(char *text)
-{
-        static const char *const entities[] = { "&amp;", "&lt;", "&gt;", "&apos;", "&quot;" };
-
-        for (; (text = strchr(text, '&')); text++)
-                for (size_t i = 0; i < ELEMENTSOF(entities); i++) {
-                        const char *rest = str_skip(text, entities[i]);
-
-                        if (!rest)
-                                continue;
-                        *text = "&<>'\""[i];
-                        memmove(text + 1, rest, strlen(rest) + 1);
-                        break;
-                }
-}
-
 int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
@@ -68,7 +50,7 @@ int ha_read_published_name(const Paths *p, const char *record, char **ret, struc
         *ret = strndup(name, strcspn(name, "</"));
         if (!*ret)
                 return error_oom(err);
-        unescape(*ret);
+        domain_xml_unescape(*ret);
         return 0;
 }
 
@@ -99,30 +81,13 @@ static bool has_had_guest(const Core *c, const char *id)
         return record_path(&c->paths, RECORD_HA_SYNCED, id, &path) >= 0 && fs_exists(path) > 0;
 }
 
-static const char *find_before(const char *text, const char *end, const char *word)
-{
-        return memmem(text, (size_t) (end - text), word, strlen(word));
-}
-
-/* The paths or network names of the disks that the domain writes to, and that are not meant for several guests. */
 static int list_own_disks(const char *xml, StrList *ret)
 {
-        static const char *const keys[] = { " file='", " dev='", " name='" };
-        const char *end;
-        int r = 0;
+        AUTO(domain_disks_deinit) DomainDisks disks = { 0 };
+        int r = domain_xml_read_disks(xml, &disks);
 
-        for (; r >= 0 && (xml = strstr(xml, "<disk ")) && (end = strstr(xml, "</disk>")); xml = end) {
-                const char *source = find_before(xml, end, "<source "), *value = NULL;
-
-                if (!source || find_before(xml, end, "<readonly/>") || find_before(xml, end, "<shareable/>"))
-                        continue;
-                for (size_t i = 0; !value && i < ELEMENTSOF(keys); i++)
-                        value = find_before(source, strchrnul(source, '>'), keys[i]);
-                if (!value)
-                        continue;
-                value += strcspn(value, "'") + 1;
-                r = strlist_add(ret, value, strcspn(value, "'"));
-        }
+        VEC_EACH (disk, &disks.all)
+                r = r < 0 ? r : strlist_adds(ret, disk->image);
         return r;
 }
 

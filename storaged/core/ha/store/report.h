@@ -38,18 +38,26 @@ typedef struct HaNodeReport {
         VEC(HaReportRow) rows;
 } HaNodeReport;
 
+/* What a domain was doing when it last ran. */
+typedef struct HaLastRun {
+        uint64_t confirmed_s; /* when it ran with the published definition; 0: it has had no layers or backups */
+        uint64_t status_ns;   /* the time of the status file that this is from */
+        StrList scratch;      /* the files of a backup */
+        bool has_block_job;
+        bool has_idle_bases; /* none was a commit */
+        bool is_taking_snapshot;
+        StrList mirrors; /* pairs: a disk, and the image to which somebody else may have switched it */
+        char *node;      /* whose own definition shows whether that has happened */
+} HaLastRun;
+
 /* What placement and the proofs know of a guest. Its owner writes this, and the definition, before it answers. */
 typedef struct HaProfile {
         bool is_known;
-        StrList storages;     /* of all its disks */
-        uint64_t n_optional;  /* so many, at their end, count only for the proofs */
-        StrList volumes;      /* of a domain; a unit has them in its section */
-        uint64_t memory;      /* bytes */
-        StrList scratch;      /* the files of the backup that was under way when it last ran */
-        uint64_t confirmed_s; /* when it last ran with the published definition; 0: it has had no layers or backups */
-        bool has_block_job;   /* at that time */
-        bool has_idle_bases;  /* but none was a commit */
-        StrList mirrors;      /* pairs: a disk that somebody else's job was copying or committing, and the target */
+        StrList storages;    /* of all its disks */
+        uint64_t n_optional; /* so many, at their end, count only for the proofs */
+        StrList volumes;     /* of a domain; a unit has them in its section */
+        uint64_t memory;     /* bytes */
+        HaLastRun last;
         bool can_migrate;
         uint64_t order; /* Guest.order */
         bool has_order;

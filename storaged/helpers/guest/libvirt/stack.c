@@ -27,7 +27,6 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define PARKING "/var/lib/libvirt/images"
 #define NODE_SIZE 32
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
 
@@ -139,7 +138,7 @@ static int op_show(Stack *s)
                 r = json_add_uint(*s->ret, "written",
                                   virDomainGetBlockInfo(s->domain, s->disk, &info, 0) < 0 ? 0 : info.allocation);
         LAYER_EACH (layer, s->top)
-                r = r ?: json_push(paths, json_object_new_string(place_skip_detour(get_path(layer))));
+                r = r ?: json_push(paths, json_object_new_string(layer_skip_detour(get_path(layer))));
         return r;
 }
 
@@ -377,9 +376,9 @@ static int respell_definition(const Stack *s, bool has_detour)
         xmlNode *disk = disk_xml_find(doc, s->disk);
         const char *old = get_path(disk);
 
-        if (r < 0 || (has_detour ? !str_eq(old, get_path(s->top)) : place_skip_detour(old) == old))
+        if (r < 0 || (has_detour ? !str_eq(old, get_path(s->top)) : layer_skip_detour(old) == old))
                 return r;
-        if (str_printf(&path, "%s%s", has_detour ? PLACE_DETOUR : "", has_detour ? old : place_skip_detour(old)) < 0 ||
+        if (str_printf(&path, "%s%s", has_detour ? LAYER_DETOUR : "", has_detour ? old : layer_skip_detour(old)) < 0 ||
             !set_path(disk, path) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
         defined = virDomainDefineXML(virDomainGetConnect(s->domain), text);
@@ -452,7 +451,7 @@ static int copy_onto_links(Stack *s)
             !xmlAddChild(disk, xmlDocCopyNode(xml_child(s->top, "backingStore"), doc, 1)))
                 return -ENOMEM;
         LAYER_EACH (layer, disk) {
-                const char *link = json_get_string(json_get(s->args, "links"), place_skip_detour(get_path(layer)));
+                const char *link = json_get_string(json_get(s->args, "links"), layer_skip_detour(get_path(layer)));
 
                 (void) xmlUnsetProp(layer, BAD_CAST "index");
                 if (link && (!set_path(layer, link) || !disk_xml_cache_tables(xml_child(layer, "format"), size)))
@@ -560,7 +559,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
 
         s.disk = json_get_string(args, "disk") ?: "";
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s.parking); i++)
-                r = str_printf(&s.parking[i], "%s" PARKING "/storaged-%s-%s-%zu.qcow2", root, uuid, s.disk, i);
+                r = str_printf(&s.parking[i], "%s" LAYER_PARKING "%s-%s-%zu.qcow2", root, uuid, s.disk, i);
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(ops); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&s);

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt calls no hook for a snapshot or a block job, and storaged may be late or down. But libvirt writes its status
+ * file when either begins, and the guard runs for as long as an HA guest does. So the guard tells the other nodes, and
+ * freezes the guest until the note has come back: a node that is cut off can't switch to an image that nobody knows of.
+ */
+#include <sys/inotify.h>
+#include <sys/socket.h>
+#include <xxhash.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "helpers/guard/guard.h"
+#include "helpers/guard/guests.h"
+
+#define STATUSES "/run/libvirt/qemu"
+
+void guard_release(Guard *g, GuardGuest *guest)
+{
+        if (guest->held_usec == 0 || (!g->rules.is_paused && guest_thaw(guest) < 0))
+                return;
+        guest->held_usec = 0;
+        g->is_saved = false;
+}
+
+/* --- sending */
+
+/* It is saved first, so that a guard that restarts thaws it. */
+static void hold(Guard *g, GuardGuest *guest)
+{
+        guest->held_usec = now_usec();
+        if (guard_save(g, NULL) >= 0)
+                (void) guest_freeze(guest);
+}
+
+static int send_note(Guard *g, GuardGuest *guest, GuardNote *note)
+{
+        AUTO_JSON *disks = json_struct_new(domain_disks_fields, &note->domain), *o = NULL;
+        const char *text = disks ? json_text(disks) : NULL;
+        const uint64_t hash = text ? XXH3_64bits(text, strlen(text)) >> 1 : 0;
+
+        if (!text)
+                return -ENOMEM;
+        if (hash == guest->disks)
+                return 0;
+        if (guest->disks != 0 && g->rules.timeout_s > 0)
+                hold(g, guest);
+        guest->disks = 0;
+        note->held_usec = guest->held_usec;
+        o = json_struct_new(guard_note_fields, note);
+        text = o ? json_text(o) : NULL;
+        if (!text)
+                return -ENOMEM;
+        if (send(sd_event_source_get_io_fd(g->channel), text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+                return -errno;
+        guest->disks = hash;
+        return 0;
+}
+
+/* The time is read last, so that a change in between does not pass for one that storaged has published. */
+static void read_status(Guard *g, const char *file)
+{
+        AUTO(freep) char *path = NULL, *xml = NULL;
+        FsSeen seen;
+        int pid;
+
+        if (!str_ends_with(file, ".xml") || str_printf(&path, "%s" STATUSES "/%s", g->root, file) < 0 ||
+            fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL) < 0 || fs_look(path, &seen) < 0)
+                return;
+        pid = domain_xml_read_pid(xml);
+        VEC_EACH (guest, &g->state.guests) {
+                AUTO(guard_note_deinit) GuardNote note = { .status_ns = seen.mtime_ns };
+
+                if (pid > 0 && guest->pid == pid &&
+                    (domain_xml_read_disks(xml, &note.domain) < 0 || send_note(g, guest, &note) < 0))
+                        g->has_unsent_notes = true;
+        }
+}
+
+static int on_status(sd_event_source *source, const struct inotify_event *event, void *userdata)
+{
+        Guard *g = userdata;
+
+        (void) source;
+        if (event->len > 0 && !g->rules.is_paused)
+                read_status(g, event->name);
+        else
+                g->has_unsent_notes = true;
+        if (event->mask & IN_IGNORED)
+                g->statuses = sd_event_source_disable_unref(g->statuses);
+        return 0;
+}
+
+void guard_notes_scan(Guard *g)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r;
+
+        g->has_unsent_notes = g->rules.is_paused; /* its guests may have been replaced, so their notes wait */
+        if (!g->channel || g->rules.is_paused || g->state.guests.n == 0 || str_printf(&dir, "%s" STATUSES, g->root) < 0)
+                return;
+        r = g->statuses ? 0 : sd_event_add_inotify(g->event, &g->statuses, dir, IN_MOVED_TO, on_status, g);
+        g->has_unsent_notes = r < 0 && r != -ENOENT;
+        (void) fs_list_dir(dir, &files);
+        VEC_EACH (file, &files)
+                read_status(g, *file);
+}
+
+void guard_notes_tick(Guard *g)
+{
+        if (g->has_unsent_notes)
+                guard_notes_scan(g);
+        VEC_EACH (guest, &g->state.guests)
+                if (ha_guard_ends_hold(&g->rules, guest->held_usec, false, now_usec()))
+                        guard_release(g, guest);
+}
+
+/* --- receiving */
+
+static void take_note(Guard *g, const char *text)
+{
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        AUTO(freep) char *file = NULL;
+        AUTO_JSON *o = NULL;
+        int r;
+
+        if (json_parse(text, strlen(text), &o) < 0 || json_struct_read(guard_note_fields, o, &note, NULL) < 0 ||
+            strchr(note.domain.uuid, '/'))
+                return;
+        VEC_EACH (guest, &g->state.guests)
+                if (guest->held_usec == note.held_usec &&
+                    ha_guard_ends_hold(&g->rules, guest->held_usec, true, now_usec()))
+                        guard_release(g, guest);
+        r = str_printf(&file, GUARD_NOTE, note.domain.uuid) ?: guard_write(g, file, text);
+        if (r < 0)
+                log_warning("can't note the disks of guest %s: %s", note.domain.uuid, strerror(-r));
+}
+
+static int on_packet(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        static char text[PULSE_MESSAGE_MAX + 1];
+        const ssize_t len = recv(fd, text, PULSE_MESSAGE_MAX, MSG_DONTWAIT);
+        Guard *g = userdata;
+
+        (void) source, (void) events;
+        text[len > 0 ? len : 0] = '\0';
+        if (!str_eq(text, PULSE_JOINED)) {
+                take_note(g, text);
+                return 0;
+        }
+        VEC_EACH (guest, &g->state.guests)
+                guest->disks = 0;
+        guard_notes_scan(g);
+        return 0;
+}
+
+int guard_notes_open(Guard *g)
+{
+        AUTO(closep) int fd = pulse_open_channel();
+        int r = fd < 0 ? fd : sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g);
+
+        if (r < 0)
+                return r;
+        (void) sd_event_source_set_io_fd_own(g->channel, true); /* can't fail for a source of this type */
+        (void) TAKE_FD(fd);
+        guard_notes_scan(g);
+        return 0;
+}
+
+void guard_notes_close(Guard *g)
+{
+        g->channel = sd_event_source_disable_unref(g->channel);
+        g->statuses = sd_event_source_disable_unref(g->statuses);
+}

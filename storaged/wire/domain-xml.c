@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt has escaped the user's texts, so a search for an element finds no text. */
+#include "wire/domain-xml.h"
+
+#include <stdio.h>
+
+static const JsonField disk_fields[] = {
+        JSON_STRING(DomainDisk, slot, "slot"),
+        JSON_STRING(DomainDisk, image, "image", JSON_REQUIRED),
+        JSON_STRING(DomainDisk, mirror, "mirror"),
+        { 0 },
+};
+
+const JsonField domain_disks_fields[] = {
+        JSON_CHARS(DomainDisks, uuid, "uuid", JSON_REQUIRED),
+        JSON_STRUCTS(DomainDisks, all, "disks", disk_fields),
+        JSON_BOOL(DomainDisks, is_taking_snapshot, "taking-snapshot"),
+        { 0 },
+};
+
+void domain_disks_deinit(DomainDisks *d)
+{
+        json_struct_deinit(domain_disks_fields, d);
+}
+
+const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot)
+{
+        VEC_EACH (disk, &d->all)
+                if (str_eq(disk->slot, slot))
+                        return disk;
+        return NULL;
+}
+
+void domain_xml_unescape(char *text)
+{
+        static const char *const entities[] = { "&amp;", "&lt;", "&gt;", "&apos;", "&quot;" };
+
+        for (; (text = strchr(text, '&')); text++)
+                for (size_t i = 0; i < ELEMENTSOF(entities); i++) {
+                        const char *rest = str_skip(text, entities[i]);
+
+                        if (!rest)
+                                continue;
+                        *text = "&<>'\""[i];
+                        memmove(text + 1, rest, strlen(rest) + 1);
+                        break;
+                }
+}
+
+/* The domain's own UUID comes before its metadata and devices. */
+void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE])
+{
+        const char *domain = xml ? strstr(xml, "<domain ") : NULL, *element = domain ? strstr(domain, "<uuid>") : NULL;
+
+        ret[0] = '\0';
+        if (element)
+                (void) sscanf(element, "<uuid>%36[0-9a-f-]", ret);
+}
+
+static const char *find_before(const char *text, const char *end, const char *word)
+{
+        return text ? memmem(text, (size_t) (end - text), word, strlen(word)) : NULL;
+}
+
+/* What follows `key` in the element's tag; NULL also if there is no element. */
+static const char *find_value(const char *element, const char *key)
+{
+        const char *found = element ? find_before(element, strchrnul(element, '>'), key) : NULL;
+
+        return found ? found + strlen(key) : NULL;
+}
+
+int domain_xml_read_pid(const char *xml)
+{
+        return (int) strtol(find_value(strstr(xml, "<domstatus "), " pid='") ?: "", NULL, 10);
+}
+
+bool domain_xml_is_taking_snapshot(const char *xml)
+{
+        return find_value(strstr(xml, "<job "), " async='snapshot'") != NULL;
+}
+
+static const char *find_image(const char *parent, const char *end)
+{
+        static const char *const keys[] = { " file='", " dev='", " name='", " volume='", " protocol='", " type='" };
+        const char *source = find_before(parent, end, "<source "), *value = NULL;
+
+        for (size_t i = 0; !value && i < ELEMENTSOF(keys); i++)
+                value = find_value(source, keys[i]);
+        return value;
+}
+
+static int copy_value(const char *value, char **ret)
+{
+        if (!value)
+                return 0;
+        *ret = strndup(value, strcspn(value, "'"));
+        if (!*ret)
+                return -ENOMEM;
+        domain_xml_unescape(*ret);
+        return 0;
+}
+
+static int add_disk(const char *xml, const char *end, DomainDisks *d)
+{
+        const char *image = find_image(xml, end), *mirror = find_image(find_before(xml, end, "<mirror "), end);
+        const char *slot = find_value(find_before(xml, end, "<target "), " dev='");
+        DomainDisk *disk;
+
+        if (!image || find_before(xml, end, "<readonly/>") || find_before(xml, end, "<shareable/>") ||
+            find_before(xml, end, "<transient"))
+                return 0;
+        if (VEC_PUSH(&d->all, (DomainDisk) { 0 }) < 0)
+                return -ENOMEM;
+        disk = &d->all.items[d->all.n - 1];
+        return copy_value(slot, &disk->slot) ?: copy_value(image, &disk->image) ?: copy_value(mirror, &disk->mirror);
+}
+
+int domain_xml_read_disks(const char *xml, DomainDisks *ret)
+{
+        const char *end;
+        int r = 0;
+
+        domain_xml_read_uuid(xml, ret->uuid);
+        ret->is_taking_snapshot = domain_xml_is_taking_snapshot(xml);
+        while ((end = strstr(xml, "<devices>"))) /* jobs and metadata come first, and may name disks, too */
+                xml = end + 1;
+        for (; r >= 0 && (xml = strstr(xml, "<disk ")) && (end = strstr(xml, "</disk>")); xml = end)
+                r = add_disk(xml, end, ret);
+        return r;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Reads a definition or a status file as libvirt formats them, for those who can't wait for libvirtd. Pure; fuzzed. */
+#include "wire/json-struct.h"
+
+#define DOMAIN_UUID_SIZE 37
+#define DOMAIN_STATUS_MAX (16u << 20)
+
+/* An image is a path, or the name of a volume in a pool or on the network. */
+typedef struct DomainDisk {
+        char *slot, *image;
+        char *mirror; /* the image to which a block job may pivot; or NULL */
+} DomainDisk;
+
+/* The disks that a domain writes to, and that are not meant for several guests. */
+typedef struct DomainDisks {
+        char uuid[DOMAIN_UUID_SIZE];
+        VEC(DomainDisk) all;
+        bool is_taking_snapshot; /* so each may be about to get an overlay */
+} DomainDisks;
+
+extern const JsonField domain_disks_fields[];
+
+void domain_disks_deinit(DomainDisks *d);
+/* Borrowed, or NULL. */
+const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
+/* Fills a zeroed struct. 0 or -ENOMEM. */
+int domain_xml_read_disks(const char *xml, DomainDisks *ret);
+/* "" if there is none, or `xml` is NULL. */
+void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
+/* QEMU's process in a status file, or 0. */
+int domain_xml_read_pid(const char *xml);
+bool domain_xml_is_taking_snapshot(const char *xml);
+void domain_xml_unescape(char *text);

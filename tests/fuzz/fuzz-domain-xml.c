@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Any bytes as libvirt's status file give disks with images, and a UUID that is safe in a file name. */
+#include <assert.h>
+
+#include "wire/domain-xml.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        AUTO(freep) char *xml = strndup((const char *) data, size);
+        AUTO(domain_disks_deinit) DomainDisks d = { 0 };
+
+        if (!xml || domain_xml_read_disks(xml, &d) < 0)
+                return 0;
+        (void) domain_xml_read_pid(xml);
+        assert(!strchr(d.uuid, '/'));
+        VEC_EACH (disk, &d.all)
+                assert(disk->image && domain_disks_find(&d, disk->slot));
+        return 0;
+}
