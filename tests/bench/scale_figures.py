@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from hacase import HaCase
 from harness import main
 from populated import GuestNode, PmxcfsNode, Populated
-from qemuguest import counts
+from qemuguest import BLOCKS, counts
 
 FEW, MANY = 30, int(os.environ.get("GUESTS", "3000"))
 TURNS, GUEST_TURNS = 5, 9
@@ -104,6 +104,9 @@ class Failover(HaCase):  # type: ignore[misc]
         self.n3.wait_unlocked()
         begun = time.monotonic()
         self.n3.lose_power()
+        for disk in self.guests.values():  # a guest counts from 1 again, and would first have to overtake its old numbers
+            with open(disk, "r+b") as f:
+                f.write(bytes(BLOCKS * 512))
         self.wait(lambda: all(self.running(name) for name in self.guests), "all guests have started")
         with concurrent.futures.ThreadPoolExecutor(n_guests) as readers:
             list(readers.map(counts, self.guests.values()))
