@@ -52,6 +52,13 @@ static int add_guest(json_object *call, const Guest *guest)
         return json_add_new(call, "guest", guest_to_json(&bare));
 }
 
+/* A job that is stopped need not wait for these, as it would for a libvirtd that hangs. */
+static bool only_reads(enum guest_agent agent, const char *op)
+{
+        return agent == AGENT_LIBVIRT && (str_eq(op, "domain-get") || str_skip(op, "domain-read") ||
+                                          str_eq(op, "describe") || str_eq(op, "read-firmware") || str_eq(op, "fit"));
+}
+
 /* `call` has the operation, its own arguments and its timeout. */
 static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, HelperCall call, json_object **ret,
                       struct storaged_error *err)
@@ -72,6 +79,7 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         call.step = step ?: "looking for guests";
         call.subject = subject;
         call.args = all;
+        call.is_stoppable = only_reads(agent, call.op);
         return job_helper_call(j, &c->agents->of[agent], &call, ret, err);
 }
 

@@ -189,6 +189,14 @@ class Libvirt(LibvirtCase):
         os.kill(self.n1.pid_of("web"), signal.SIGKILL)
         self.wait_runs("web", self.n2, self.n3)
 
+    def test_a_guest_that_ends_while_libvirtd_hangs_starts_elsewhere(self):
+        self.add()
+        self.wait_reported()
+        self.n1.libvirtd.process.send_signal(signal.SIGSTOP)
+        os.kill(self.n1.pid_of("web"), signal.SIGKILL)
+        self.within(3, lambda: self.wait(lambda: "(n1, started)" not in self.ha("status").out, "its end is shown"))
+        self.within(30, lambda: self.wait(lambda: self.n2.runs("web") or self.n3.runs("web"), "it runs again"))
+
     def test_a_lost_lock_in_the_hook_costs_neither_autostart_nor_ha_a_try(self):
         self.n1.virsh("autostart", "web")
         self.n1.d.stop()

@@ -329,11 +329,14 @@ static bool is_libvirt_stuck(const HaAgent *a)
 static int add_row(HaNodeReport *report, const Resident *r)
 {
         const char *obstacle = ha_fitness_get_obstacle(r);
+        /* Until a storaged that has restarted has looked, its last word stands. */
+        const bool was_running =
+                !r->is_known && r->is_owner && r->record.is_guarded && r->outcome == HA_OUTCOME_RUNNING;
         HaReportRow row = { NULL,
                             r->answered,
                             r->outcome,
                             r->ran_usec,
-                            .is_running = r->pid > 0 && (r->is_owner || !r->is_migrating),
+                            .is_running = (resident_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
                             r->is_defined,
                             r->is_held_elsewhere,
                             resident_has_namesake(r),

@@ -27,6 +27,7 @@
 #define RETRY_USEC (2 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
 #define FIRMWARE_POLL_USEC USEC_PER_SEC /* a boot writes hundreds of times */
+#define WATCH_USEC USEC_PER_SEC
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
 #define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
@@ -216,7 +217,7 @@ static int on_end(sd_event_source *source, int fd, uint32_t events, void *userda
         return sd_event_source_set_enabled(source, SD_EVENT_OFF);
 }
 
-static bool is_alive(const Resident *r)
+bool resident_is_alive(const Resident *r)
 {
         return r->end && poll(&(struct pollfd) { sd_event_source_get_io_fd(r->end), POLLIN }, 1, 0) == 0;
 }
@@ -333,7 +334,7 @@ static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct 
                 r->is_starting = r->is_defined = false;
                 return track(r, 0, err) ?: tell_guard(j, r, seen, err);
         }
-        if (n >= 0 && (!is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
+        if (n >= 0 && (!resident_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
                 n = track(r, seen->pid, err);
         if (n < 0)
                 return n;
@@ -353,7 +354,7 @@ static int wait_for_end(Job *j, const Resident *r, uint64_t deadline, struct sto
 {
         int n = 0;
 
-        while (n >= 0 && is_alive(r) && now_usec() < deadline)
+        while (n >= 0 && resident_is_alive(r) && now_usec() < deadline)
                 n = job_sleep(j, POLL_USEC, err);
         return n;
 }
@@ -568,7 +569,7 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n = 0;
 
-        while (n >= 0 && is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
+        while (n >= 0 && resident_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
                 const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
 
                 if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0)
@@ -576,15 +577,15 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
                 else
                         was_asked = true;
                 n = wait_for_end(j, r, next_usec, err);
-                if (n >= 0 && is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
+                if (n >= 0 && resident_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
                         return 1;
                 if (n >= 0 && resident_needs_sync(r))
                         (void) synchronize(j, r, &why); /* the next turn tries again */
         }
-        if (n >= 0 && is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
+        if (n >= 0 && resident_is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
             !r->core->ha_agent->is_stopping)
                 return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
-        if (n >= 0 && is_alive(r)) {
+        if (n >= 0 && resident_is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
                 n = kill_copy(j, r, err);
         }
@@ -664,7 +665,7 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
 
         if (result >= 0)
                 result = migrate_with_snapshots(j, r, &outcome, &why);
-        while (n >= 0 && is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
+        while (n >= 0 && resident_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);
         if (n >= 0)
                 n = refresh(j, r, err);
@@ -811,10 +812,41 @@ static const struct {
         [HA_STEP_EVICT] = { "haevict", evict },
 };
 
+/* It always fails, so that it ends the other part. -EISCONN: it has succeeded. */
+static int run_step(Job *j, void *resident, struct storaged_error *err)
+{
+        Resident *r = resident;
+
+        return steps[r->step].run(j, r, err) ?: error_set(err, -EISCONN, "%s", "");
+}
+
+/* A guest that has ended must not wait until a call to libvirtd times out. The next job does without it. */
+static int watch_libvirt(Job *j, void *resident, struct storaged_error *err)
+{
+        Resident *r = resident;
+        int n = 0;
+
+        while (n >= 0 && (resident_is_alive(r) || !is_libvirt_silent(r))) {
+                n = job_sleep(j, WATCH_USEC, err);
+                if (n >= 0 && !resident_is_alive(r))
+                        ha_fitness_doubt(r);
+        }
+        return n < 0 ? n : error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
+}
+
+static int run_watched(Job *j, Resident *r, struct storaged_error *err)
+{
+        int n = job_both(j, run_step, watch_libvirt, r, err);
+
+        return n == -EISCONN ? 0 : n;
+}
+
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Resident *r = data;
-        int n = steps[r->step].run(j, r, err);
+        const bool only_looks = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
+        const bool is_watched = only_looks && r->pid > 0 && resident_is_domain(r) && !is_libvirt_silent(r);
+        int n = is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err);
 
         (void) ret;
         if (n >= 0 && steps[r->step].has_task && r->answered == r->record.order && r->error)

@@ -101,6 +101,8 @@ Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource);
 void resident_free(HaAgent *a, Resident *r);
 /* Begins the job that looks at it, or takes a step. The agent's duty runs when that has ended. */
 void resident_begin(Resident *r, enum ha_step step);
+/* Unlike `pid`, this does not wait for its job to notice an end. */
+bool resident_is_alive(const Resident *r);
 /* Sends SIGKILL to its process, if it has one. */
 void resident_kill(const Resident *r);
 bool resident_is_domain(const Resident *r);

@@ -103,9 +103,14 @@ static void write_node(const HaView *v, int i, StrBuf *b)
         jsonw_object_end(b);
 }
 
+/* Its node reports the end of the process at once, but changes its answer only when it knows the cause. */
 static bool is_running(const HaView *v, int i)
 {
-        return ha_get_outcome(&v->store.records[i], &v->facts[i]) == HA_OUTCOME_RUNNING;
+        const HaRecord *r = &v->store.records[i];
+        const char *id = v->store.policy.resources[i].section->id;
+        const HaReportRow *row = r->owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[r->owner], id);
+
+        return ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING && row && row->is_running;
 }
 
 /* A request shows at once, before the manager has acted on it. */
