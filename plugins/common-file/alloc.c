@@ -169,6 +169,8 @@ int filestore_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_e
                                err);
         if (r < 0)
                 return r;
+        if (format == STORAGED_FORMAT_RAW && bytes < INT64_MAX - IMAGE_RAW_UNIT)
+                bytes = image_round_raw(bytes);
         r = virtual_size(fs, vol, rel, format, &old, err);
         if (r < 0)
                 return r;

@@ -16,10 +16,10 @@
 #include "core/storage/draining.h"
 #include "core/storage/status.h"
 #include "host/args.h"
+#include "wire/image/image.h"
 #include "wire/volname.h"
 
 /* After a mirror, the guest sees the disk's size and not what the target has rounded it up to. */
-#define FILE_ROUNDING_BYTES UINT64_C(1024)
 #define ROUNDING_BYTES (UINT64_C(1) << 20)
 #define LVM_ROUNDING_BYTES (UINT64_C(64) << 20)
 
@@ -346,7 +346,7 @@ static bool check_visible(Plan *p)
 {
         uint64_t size = p->stat->size, seen = p->use->disk.size ?: size;
         uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM    ? LVM_ROUNDING_BYTES
-                            : p->from->type->naming == STORAGED_NAMING_FILE ? FILE_ROUNDING_BYTES
+                            : p->from->type->naming == STORAGED_NAMING_FILE ? IMAGE_RAW_UNIT
                                                                             : ROUNDING_BYTES;
 
         if (p->is_running && seen + rounding <= size && !str_eq(p->use->disk.slot, "efidisk0"))

@@ -12,6 +12,7 @@
 #include "core/config/traits.h"
 #include "core/move/name.h"
 #include "wire/guest.h"
+#include "wire/image/image.h"
 
 #define NAME_ATTEMPTS 8
 #define LARGE_BYTES (UINT64_C(8) << 30) /* up to this size, the tables of a qcow2 image cost next to nothing */
@@ -172,7 +173,10 @@ int target_adopt(Job *j, Move *m, MoveDisk *d, const char *volid, struct storage
 
 static json_object *with_size(json_object *args, const MoveDisk *d)
 {
-        return move_with(args, "size", json_object_new_uint64((d->plan.size + 1023) / 1024 * 1024));
+        const uint64_t size = (d->plan.size + 1023) / 1024 * 1024;
+
+        return move_with(args, "size",
+                         json_object_new_uint64(str_eq(d->plan.format, "raw") ? image_round_raw(size) : size));
 }
 
 static int allocate(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)

@@ -87,3 +87,11 @@ static inline bool image_refers_to_files(const ImageInfo *info)
 {
         return info->backing[0] || info->has_data_file || info->has_extents;
 }
+
+/* With cache=none on a disk with sectors of 4 KiB, QEMU refuses to write to a raw file that ends inside a sector. */
+#define IMAGE_RAW_UNIT UINT64_C(4096)
+
+static inline uint64_t image_round_raw(uint64_t bytes)
+{
+        return (bytes + IMAGE_RAW_UNIT - 1) / IMAGE_RAW_UNIT * IMAGE_RAW_UNIT;
+}

@@ -130,6 +130,19 @@ class Guests(WithLibvirt, DaemonTest):
         self.domain_runs_on(*self.new)
         self.power_off(self.new[0])
 
+    def test_a_raw_file_ends_with_a_whole_sector_of_4_kib(self):
+        def added(volid):
+            return os.path.getsize(self.d.path(volid)) - len(self.data)
+        os.truncate(self.d.path(self.volid), len(self.data) + 512)
+        volid = self.move(self.move(self.boot(self.volid), "two", delete=1), "one", delete=1)
+        self.assertEqual(added(volid), 4096)
+        self.virsh("destroy", "web")
+        self.d.pvesm("resize", volid, "+1")
+        self.assertEqual(added(volid), 2 * 4096)
+        self.virsh("start", "web")
+        self.d.pvesm("resize", volid, "+1")
+        self.assertEqual(added(volid), 3 * 4096)
+
     def test_the_definition_says_what_format_it_is(self):
         self.define()
         xml = pathlib.Path(self.tmp, "web.xml")

@@ -323,11 +323,16 @@ static int op_inside(Stack *s)
 
 static int op_resize(Stack *s)
 {
-        if ((read_size(s, s->disk) ?: UINT64_MAX) > json_get_uint(s->args, "size", 0))
+        uint64_t size = json_get_uint(s->args, "size", 0);
+        int r = read_disk(s);
+
+        if (r < 0)
+                return r;
+        if (str_eq(xml_get(xml_child(s->top, "driver"), "type"), "raw") && !str_eq(xml_get(s->top, "type"), "network"))
+                size = image_round_raw(size);
+        if ((read_size(s, s->disk) ?: UINT64_MAX) > size)
                 return error_set(s->err, -EINVAL, "its disk %s is larger than that, and can't be shrunk", s->disk);
-        return check_call(s,
-                          virDomainBlockResize(s->domain, s->disk, json_get_uint(s->args, "size", 0),
-                                               VIR_DOMAIN_BLOCK_RESIZE_BYTES),
+        return check_call(s, virDomainBlockResize(s->domain, s->disk, size, VIR_DOMAIN_BLOCK_RESIZE_BYTES),
                           "resize the disk");
 }
 
