@@ -177,20 +177,27 @@ static bool is_in_files(const Job *j, const char *volid)
         return !s || s->type->naming == STORAGED_NAMING_FILE;
 }
 
-/* libvirt gives its directory to QEMU's user. A plain QEMU is taken to run as the owner of its disk. */
-static int check_guest_can_open(Job *j, const MoveDisk *d, struct storaged_error *err)
+/* A plain QEMU is taken to run as the owner of its disk. */
+static int check_qemu_can_open(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        const enum guest_owner owner = d->source.use.guest.owner;
-        const bool writes = !d->source.use.disk.is_readonly && !str_skip(volid_get_file_name(d->to), "base-");
-        AUTO(freep) char *directory = NULL;
-        AUTO_JSON *args = NULL;
+        const GuestUse *use = &d->source.use;
+        const bool writes = !use->disk.is_readonly && !str_skip(volid_get_file_name(d->to), "base-");
+        AUTO_JSON *args = TEXTS("path", d->to_path, "model", d->from_path, "writes", writes ? "1" : NULL);
 
-        if ((owner != GUEST_LIBVIRT && owner != GUEST_QEMU) || !d->source.use.disk.is_drive)
+        if (use->guest.owner != GUEST_QEMU || !use->disk.is_drive)
                 return 0;
-        if (str_printf(&directory, "%s/var/lib/libvirt/qemu", job_get_core(j)->paths.root) >= 0)
-                args = TEXTS("path", d->to_path, "model", owner == GUEST_LIBVIRT ? directory : d->from_path, "writes",
-                             writes ? "1" : NULL);
         return args ? job_agent(j, AGENT_QEMU, "access", NULL, args, NULL, err) : error_oom(err);
+}
+
+static int grant_to_libvirt(Job *j, const MoveDisk *d, struct storaged_error *err)
+{
+        const GuestUse *use = &d->source.use;
+
+        if (use->guest.owner != GUEST_LIBVIRT || !use->disk.is_drive || !path_is_local(d->to_path) ||
+            d->source.name.is_template)
+                return 0;
+        return job_guest_agent(j, &use->guest, NULL, "grant", TEXTS("path", d->to_path, "disk", use->disk.slot), NULL,
+                               err);
 }
 
 static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
@@ -202,7 +209,7 @@ static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
 
         if (!path_is_local(from) || !path_is_local(to) || !is_in_files(j, d->from) || !is_in_files(j, volid) ||
             (path_is_local(d->from) && !d->source.use.has_disk))
-                return 0;
+                return grant_to_libvirt(j, d, err);
         p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
         r = pass_run(j, &p, err);
         JSON_EACH (row, p.answer) {
@@ -210,9 +217,9 @@ static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
 
                 job_log(j, "warning: storage '%s' can't keep this of the file: %s", p.storage, lost);
                 if (r >= 0 && str_eq(lost, "owner"))
-                        r = check_guest_can_open(j, d, err);
+                        r = check_qemu_can_open(j, d, err);
         }
-        return r;
+        return r < 0 ? r : grant_to_libvirt(j, d, err);
 }
 
 /* --- by blocks */
@@ -303,6 +310,8 @@ static int copy_blocks(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         int r = target_create(j, m, d, err);
 
+        if (r >= 0 && path_is_device(d->to_path)) /* a refusal need not wait for the copy */
+                r = grant_to_libvirt(j, d, err);
         if (r >= 0)
                 r = copy_snapshots(j, m, d, err);
         return r < 0 ? r : copy_state(j, m, d, count_snapshots(d), err);

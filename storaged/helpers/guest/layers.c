@@ -71,16 +71,21 @@ static int open_image(const char *path, const struct stat *st)
         return fd < 0 ? -errno : fd;
 }
 
+bool layers_is_denied(const char *path, uid_t uid, gid_t gid, bool writes)
+{
+        AUTO(closep)
+        int fd = open_as_owner_of(&(struct stat) { .st_uid = uid, .st_gid = gid }, path, writes ? O_RDWR : O_RDONLY);
+
+        return fd == -EACCES;
+}
+
 int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err)
 {
-        AUTO(closep) int fd = -EBADF;
         struct stat st;
 
         /* The anonymous user's files are those of a squashed root. */
-        if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID)
-                return 0;
-        fd = open_as_owner_of(&st, path, writes ? O_RDWR : O_RDONLY);
-        if (fd != -EACCES)
+        if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID ||
+            !layers_is_denied(path, st.st_uid, st.st_gid, writes))
                 return 0;
         return error_set(err, -EPERM,
                          "the guest could not start on %s: the storage can't keep its owner, and user %u, who "

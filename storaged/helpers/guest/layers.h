@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 #include <storaged/error.h>
+#include <sys/types.h>
 
 #include "wire/json.h"
 
@@ -28,5 +29,6 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
  * With args["idle-base"], "newer-base"?: a layer below it was written that late; "timeless-base"?: one is no file.
  */
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err);
+bool layers_is_denied(const char *path, uid_t uid, gid_t gid, bool writes);
 /* -EPERM if the owner of the file `model` is not allowed to open the image. */
 int layers_check_access(const char *path, const char *model, bool writes, struct storaged_error *err);

@@ -10,17 +10,19 @@ from labsnapshot import SnapshotCase
 from labthin import PATIENCE
 
 RECORDS = "/etc/pve/priv/storaged"
+FILE = "<disk type='file' device='{}'><driver type='raw'/><source file='{}'/><target dev='hda'/></disk>"
+DEVICE = "<disk type='block'><driver type='raw' cache='none'/><source dev='{}'/><target dev='vda'/></disk>"
 
 
 class Devices(SnapshotCase):
     UP = ("--nodes", "2", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
     LOCKING = "dlm"
 
-    def define(self, n, name, disk=""):
+    def define(self, n, name, disk="", more=""):
         if self.on(n, "test -S /run/libvirt/libvirt-sock")[0] != 0:
             self.assertEqual(self.command("libvirt").returncode, 0)
         xml = (f"<domain type='qemu'><name>{name}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>"
-               f"<devices>{disk}<memballoon model='none'/></devices></domain>")
+               f"<devices>{disk}<memballoon model='none'/></devices>{more}</domain>")
         self.run_on(n, f'echo "{xml}" > /share/{name}.xml; virsh define /share/{name}.xml')
         self.addCleanup(self.on, n, f"virsh destroy {name}")
 
@@ -46,7 +48,7 @@ class Devices(SnapshotCase):
     def test_a_volume_that_was_named_by_hand(self):
         self.run_on(1, "lvcreate -y -L 16M -n web01 ibm && lvchange -an ibm/web01")
         for n, name in (1, "web01"), (2, "twin"):
-            self.define(n, name, "<disk type='block'><driver type='raw' cache='none'/><source dev='/dev/ibm/web01'/><target dev='vda'/></disk>")
+            self.define(n, name, DEVICE.format("/dev/ibm/web01"))
         self.addCleanup(self.on, 2, "virsh destroy web01")
         self.run_on(1, "virsh start web01 --paused")
         self.refused(2, "virsh start twin", "n1")
@@ -56,6 +58,16 @@ class Devices(SnapshotCase):
         self.refused(1, "pvesm activate ibm:web01", "n2")
         self.run_on(2, "virsh destroy web01 && test -b /dev/ibm/web01")
         self.run_on(1, "pvesm activate ibm:web01 && pvesm deactivate ibm:web01")
+
+    def test_qemu_must_be_able_to_open_the_target_of_a_move(self):
+        """The lab's libvirt has dynamic_ownership = 0."""
+        label = "<seclabel type='static' model='dac' relabel='yes'><label>libvirt-qemu:+64055</label></seclabel>"
+        self.run_on(1, "pvesm alloc ibm 902 vm-902-disk-0 4M --format raw && pvesm add dir own --path /run/own --content images --nodes n1")
+        self.addCleanup(self.on, 1, "virsh undefine plain; pvesm remove own")
+        self.define(1, "plain", DEVICE.format("/dev/ibm/vm-902-disk-0"), label)
+        self.run_on(1, "pvesm guest move plain own --delete 1 && [ $(stat -c %u /run/own/images/902/*) = 64055 ]")
+        self.refused(1, "pvesm guest move plain ibm", "dynamic_ownership")
+        self.run_on(1, "virsh domblklist plain | grep /run/own && ! pvesm list ibm | grep 902")
 
     def test_an_unplugged_volume_goes_to_the_node_that_asks(self):
         volume, lease = "ibm:vm-901-disk-0", f"{RECORDS}/leases/ibm/vm-901-disk-0"

@@ -17,6 +17,7 @@
 #include "helpers/guest/libvirt/fill.h"
 #include "helpers/guest/libvirt/firmware.h"
 #include "helpers/guest/libvirt/fit.h"
+#include "helpers/guest/libvirt/grant.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
 #include "helpers/guest/libvirt/stack.h"
@@ -159,6 +160,8 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_eq(op, "grant"))
+                return grant_disk(domain, json_get_string(call, "root") ?: "", args, err);
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);

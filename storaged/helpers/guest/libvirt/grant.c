@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/grant.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "helpers/guest/layers.h"
+#include "helpers/guest/libvirt/fit.h"
+
+#define CONF_MAX (1u << 20)
+
+typedef struct User {
+        uid_t uid;
+        gid_t gid;
+} User;
+
+static const xmlNode *find_label(const xmlNode *parent)
+{
+        xmlNode *label = xml_child(parent, "seclabel");
+
+        while (label && !str_eq(xml_get(label, "model"), "dac"))
+                label = xml_next(label->next, "seclabel");
+        return label;
+}
+
+/* libvirt's API does not tell. */
+static bool has_dynamic_ownership(const char *root)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        char value = '1';
+
+        if (str_printf(&path, "%s/etc/libvirt/qemu.conf", root) >= 0)
+                (void) fs_read_file(path, CONF_MAX, &text, NULL); /* it is optional */
+        for (char *rest = text; rest;)
+                if (sscanf(strsep(&rest, "\n"), " dynamic_ownership = %c", &value) == 1)
+                        break;
+        return value != '0';
+}
+
+static bool is_relabelled(const char *root, const xmlNode *domain, const xmlNode *disk)
+{
+        return has_dynamic_ownership(root) && !str_eq(xml_get(find_label(domain), "relabel"), "no") &&
+               !str_eq(xml_get(find_label(xml_child(disk, "source")), "relabel"), "no");
+}
+
+/* A guest may have a label of its own: USER:GROUP, as names or numbers. */
+static int find_user(virConnect *connection, const xmlNode *domain, User *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *label = (char *) xmlNodeGetContent(xml_child(find_label(domain), "label"));
+        AUTO_JSON *host = json_object_new_object();
+        char *group_name = label;
+        const char *user_name = strsep(&group_name, ":");
+        int r;
+
+        if (group_name) {
+                const struct passwd *user = getpwnam(user_name);
+                const struct group *group = getgrnam(group_name);
+
+                *ret = (User) { user ? user->pw_uid : (uid_t) strtoul(user_name, NULL, 10),
+                                group ? group->gr_gid : (gid_t) strtoul(group_name, NULL, 10) };
+                return 0;
+        }
+        r = fit_add_qemu_user(connection, host, err);
+        *ret = (User) { (uid_t) json_get_uint(host, "uid", 0), (gid_t) json_get_uint(host, "gid", 0) };
+        return r;
+}
+
+/* If libvirt changes the owner at each start, this only tries whether it can. */
+static bool give_file(const char *path, const struct stat *st, User user, bool writes, bool is_trial)
+{
+        bool helps;
+
+        if (!S_ISREG(st->st_mode))
+                return is_trial;
+        if (lchown(path, user.uid, user.gid) < 0)
+                return false;
+        helps = !layers_is_denied(path, user.uid, user.gid, writes);
+        return (!is_trial || lchown(path, st->st_uid, st->st_gid) == 0) && helps;
+}
+
+int grant_disk(virDomain *domain, const char *root, json_object *args, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        const char *path = json_get_string(args, "path") ?: "";
+        User user = { 0 };
+        int r = domain_read_xml(domain, 0, &doc, err)
+                        ?: find_user(virDomainGetConnect(domain), xmlDocGetRootElement(doc), &user, err);
+        const xmlNode *disk = disk_xml_find(doc, json_get_string(args, "disk"));
+        const bool writes = !xml_child(disk, "readonly");
+        struct stat st;
+
+        if (r < 0 || user.uid == 0 || stat(path, &st) < 0 || !layers_is_denied(path, user.uid, user.gid, writes) ||
+            give_file(path, &st, user, writes, is_relabelled(root, xmlDocGetRootElement(doc), disk)))
+                return r;
+        if (S_ISBLK(st.st_mode))
+                return error_set(err, -EPERM,
+                                 "QEMU's user %u may not open %s, and libvirt does not change its owner: turn "
+                                 "dynamic_ownership and relabel on, or give that user such devices by a udev rule",
+                                 user.uid, path);
+        return error_set(err, -EPERM,
+                         "QEMU's user %u may not open %s: check the modes of its directories, and export a share with "
+                         "no_root_squash or anonuid=%u",
+                         user.uid, path, user.uid);
+}
