@@ -384,14 +384,14 @@ enum need_lease need_get_lease(const Guest *g, const Need *n)
         return is_snapshot_file(n->volid) ? NEED_LEASE_NONE : NEED_LEASE_KEEP;
 }
 
-const char *guest_find_local_nvram(const Guest *g)
+const Need *guest_find_nvram(const Guest *g)
 {
         const Need *last = NULL; /* the template has the same role, and comes first */
 
         GUEST_EACH_NEED (n, g)
                 if (n->role == NEED_NVRAM && need_is_current(n))
                         last = n;
-        return last && !last->volid ? last->path : NULL;
+        return last;
 }
 
 const Need *guest_find_need(const Guest *g, const char *volid)

@@ -6,6 +6,8 @@
 #include "base/vec.h"
 #include "wire/json.h"
 
+#define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
+#define NVRAM_EXPORTED "nvram-"        /* begins the name of that file in an export */
 #define GUEST_WORD_ENDS " \t:/,;=@'\"" /* what may stand beside the name of a volume in a configuration */
 #define GUEST_ATTACHED_TWICE "it is attached twice, and a mirror would switch only one path: stop the guest first"
 #define GUEST_MERGE_JOB "storaged-merge" /* QEMU's id of it; a guest has one at a time */
@@ -174,8 +176,8 @@ const Need *guest_find_slot(const Guest *g, const Need *n);
  * files. Borrowed, or NULL.
  */
 const Need *guest_find_need(const Guest *g, const char *volid);
-/* The file with the UEFI variables of a libvirt guest, if it is on none of the storages; else NULL. */
-const char *guest_find_local_nvram(const Guest *g);
+/* The file with the UEFI variables of a libvirt guest. Borrowed, or NULL. */
+const Need *guest_find_nvram(const Guest *g);
 /* The drive with this volume id or path. Borrowed, or NULL. Both arguments may be NULL. */
 const Need *guest_find_drive(const Guest *g, const char *volid);
 /* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */

@@ -61,7 +61,9 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
 /* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
 static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
 {
-        if (guest_find_local_nvram(g))
+        const Need *nvram = guest_find_nvram(g);
+
+        if (nvram && !nvram->volid)
                 return m->is_online
                                ? error_set(err, -EXDEV,
                                            "a paused guest would arrive without its UEFI variables: "

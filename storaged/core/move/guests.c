@@ -2,6 +2,7 @@
 /* Moves all disks of one guest, or of all guests of this node. Nothing moves unless all of them can. */
 #include <inttypes.h>
 
+#include "core/guest/agent.h"
 #include "core/move/parts.h"
 #include "wire/traits.h"
 
@@ -15,8 +16,6 @@ static bool is_disk(const Need *n)
 static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logged, StrList *ret,
                       struct storaged_error *err)
 {
-        const char *nvram = guest_find_local_nvram(g);
-
         GUEST_EACH_NEED (n, g) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 AUTO_JSON *info = NULL;
@@ -36,55 +35,93 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                         job_log(j, "warning: %s of guest %s is read-only or shared, and stays where it is: %s", n->slot,
                                 g->id, name);
         }
-        if (is_logged && nvram && !strstr(nvram, "/libvirt/qemu/nvram/"))
-                job_log(j,
-                        "warning: guest %s still needs its UEFI variables in %s: stop it, move that file to "
-                        "/var/lib/libvirt/qemu/nvram, and change its definition",
-                        g->id, nvram);
         return 0;
 }
 
-/* One disk that can't be read must not hide the plans of all other guests. */
-static int plan_disk(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+/* Migrations and failovers carry the files in libvirt's own directory. One on a storage was put there on purpose. */
+static const char *find_stray_nvram(const Guest *g)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        MovePlan refused = { .storage = (char *) spec->storage,
-                             .obstacle = OBSTACLE_UNUSABLE,
-                             .reason = why.text,
-                             .remedy = (char *) "move the other guests by name" };
-        const StorageConfig *to;
+        const Need *n = guest_find_nvram(g);
 
-        if (spec->guest)
-                return job_move_plan(j, spec, ret, err);
-        if (job_move_plan(j, spec, ret, &why) >= 0)
-                return 0;
-        to = move_find_storage(j, spec->storage, err);
+        if (!n || !path_is_local(n->path) || path_is_device(n->path) || strstr(n->path, NVRAM_DIRECTORY))
+                return NULL;
+        return !n->volid || str_skip(volid_get_file_name(n->path), NVRAM_EXPORTED) ? n->path : NULL;
+}
+
+static int move_nvram(Job *j, const Guest *g, const char *storage, struct storaged_error *err)
+{
+        const Need *nvram = guest_find_nvram(g);
+        const char *from = find_stray_nvram(g), *to;
+        AUTO_JSON *copy = NULL;
+        int r = from ? job_guest_agent(j, g, NULL, "copy-nvram", TEXTS("path", from), &copy, err) : 0;
+
+        to = json_get_string(copy, "path");
+        if (to)
+                r = job_guest_switch(j, g, &(GuestSwitch) { from, to, to }, 1, err);
+        if (r >= 0 && to)
+                job_log(j, "moved the UEFI variables of guest %s to %s; the old file is kept", g->id, to);
+        else if (r >= 0 && (from || (nvram && nvram->volid && !volid_is_on(nvram->volid, storage))))
+                job_log(j, "warning: the UEFI variables of guest %s stay in %s", g->id, nvram->path);
+        return r;
+}
+
+static int add_plan(json_object *rows, json_object *row, const Guest *g, const char *source, struct storaged_error *err)
+{
+        return move_check_memory(json_add_string(row, "guest", g->id) ?: json_add_string(row, "source", source) ?: json_push(rows, json_object_get(row)), err);
+}
+
+static int add_refusal(Job *j, json_object *rows, MovePlan plan, const Guest *g, const char *source,
+                       struct storaged_error *err)
+{
+        const StorageConfig *to = move_find_storage(j, plan.storage, err);
+        AUTO_JSON *row = json_object_new_object();
+
         if (!to)
                 return err->code;
-        refused.type = to->type_name;
-        *ret = json_object_new_array();
-        return move_check_memory(json_struct_write(plan_fields, &refused, json_push_object(*ret)), err);
+        plan.type = to->type_name;
+        return move_check_memory(json_struct_write(plan_fields, &plan, row), err)
+                       ?: add_plan(rows, row, g, source, err);
+}
+
+/* libvirt can't give a running QEMU another file for them. */
+static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
+{
+        const MovePlan refused = { .storage = (char *) spec->storage,
+                                   .obstacle = OBSTACLE_IN_USE,
+                                   .reason = g->pinned ?: (char *) "it holds the UEFI variables of a running guest",
+                                   .remedy = (char *) "stop the guest, or move only its disks with `pvesm move`" };
+        const char *path = find_stray_nvram(g);
+
+        return path && (g->is_running || g->pinned) ? add_refusal(j, rows, refused, g, path, err) : 0;
+}
+
+/* One disk that can't be read must not hide the plans of all other guests. */
+static int plan_disk(Job *j, MoveSpec spec, const Guest *g, const char *disk, json_object *rows,
+                     struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const MovePlan refused = { .storage = (char *) spec.storage,
+                                   .obstacle = OBSTACLE_UNUSABLE,
+                                   .reason = why.text,
+                                   .remedy = (char *) "move the other guests by name" };
+        AUTO_JSON *plans = NULL;
+        int r;
+
+        spec.volumes = (const char *const[]) { disk, NULL };
+        r = job_move_plan(j, &spec, &plans, spec.guest ? err : &why);
+        if (r >= 0)
+                return add_plan(rows, json_get_row(plans, 0), g, disk, err);
+        return spec.guest ? r : add_refusal(j, rows, refused, g, disk, err);
 }
 
 static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
-        MoveSpec one = *spec;
         int r = list_disks(j, g, spec->storage, false, &disks, err);
 
-        for (size_t i = 0; r >= 0 && i < disks.n; i++) {
-                AUTO_JSON *plans = NULL;
-                json_object *row;
-
-                one.volumes = (const char *const[]) { disks.items[i], NULL };
-                r = plan_disk(j, &one, &plans, err);
-                row = json_get_row(plans, 0);
-                if (r >= 0 &&
-                    (json_add_string(row, "guest", g->id) < 0 || json_add_string(row, "source", disks.items[i]) < 0 ||
-                     json_push(rows, json_object_get(row)) < 0))
-                        r = error_oom(err);
-        }
-        return r;
+        for (size_t i = 0; r >= 0 && i < disks.n; i++)
+                r = plan_disk(j, *spec, g, disks.items[i], rows, err);
+        return r < 0 ? r : plan_nvram(j, spec, g, rows, err);
 }
 
 /* A plan that is possible although it needs more than there is has only an upper bound of its data. */
@@ -116,7 +153,7 @@ static int move_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
         AUTO_JSON *moved = NULL;
         MoveSpec one = *spec;
-        int r = list_disks(j, g, spec->storage, true, &disks, err);
+        int r = list_disks(j, g, spec->storage, true, &disks, err) ?: move_nvram(j, g, spec->storage, err);
 
         one.volumes = (const char *const *) disks.items;
         if (r >= 0 && disks.n == 0)

@@ -3,6 +3,8 @@
 """pvesm guest export, snapshot, start and stop, with a libvirt guest that writes."""
 import os
 import pathlib
+import re
+import shutil
 import sys
 import unittest
 
@@ -42,6 +44,27 @@ class Export(WithLibvirt, DaemonTest):
         self.virsh("define", self.backup + "/domain.xml")
         self.virsh("start", "web")
         self.guest.writes()
+
+    def test_a_restored_guest_leaves_the_export_with_its_uefi_variables(self):
+        def variables():
+            return pathlib.Path(self.root + re.search(r">(.*)</nvram>", self.stored())[1])
+        self.virsh("destroy", "web")
+        for name in "code", "blank":
+            pathlib.Path(self.tmp, name).write_bytes(bytes(1 << 17))
+        pathlib.Path(self.tmp, "vars").write_bytes(data := b"v" * (1 << 17))
+        xml = pathlib.Path(self.tmp, "web.xml")
+        xml.write_text(xml.read_text().replace("</os>", f"""<loader readonly='yes' type='pflash'>{self.tmp}/code</loader>
+            <nvram template='{self.tmp}/blank'>{self.tmp}/vars</nvram></os><features><acpi/></features>"""))
+        self.virsh("define", xml)
+        self.virsh("start", "web", "--paused")
+        self.assertIn("UEFI variables of a running guest", self.d.pvesm("guest", "move", "web", "two", check=False).err)
+        self.d.pvesm("guest", "export", "web", self.backup)
+        self.virsh("destroy", "web")
+        self.virsh("define", self.backup + "/domain.xml")
+        self.d.pvesm("guest", "move", "web", "two")
+        shutil.rmtree(self.backup)
+        self.virsh("start", "web", "--paused")
+        self.assertEqual(variables().read_bytes(), data)
 
     def test_a_failure_leaves_no_backup_behind(self):
         with tmpfs(self.backup, "256k"):

@@ -14,6 +14,7 @@
 #include "base/vec.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/disk-xml.h"
+#include "wire/guest.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -64,7 +65,7 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram), *copy = NULL, *pattern = NULL;
         AUTO(globfree) glob_t states = { 0 };
-        int r = str_printf(&copy, "%s/nvram-%s", x->directory, x->stamp)
+        int r = str_printf(&copy, "%s/" NVRAM_EXPORTED "%s", x->directory, x->stamp)
                         ?: str_printf(&pattern, "%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
 
         if (r >= 0 && glob(pattern, 0, NULL, &states) == 0)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <time.h>
 #include <unistd.h>
 #include <zlib.h>
 
@@ -17,10 +18,11 @@
 #include "base/macro.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
+#include "wire/guest.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/join.h"
 
-#define NVRAM_DIRECTORY "/var/lib/libvirt/qemu/nvram/"
 #define TPM_DIRECTORY "/var/lib/libvirt/swtpm/"
 #define LUSTRE_MAGIC 0x0bd00bd0
 #define GPFS_MAGIC 0x47504653
@@ -228,4 +230,26 @@ int firmware_write(const char *root, json_object *args, struct storaged_error *e
                         return error_set(err, r, "can't write %s: %s", files.paths[i], strerror(-r));
         }
         return r;
+}
+
+/* The usual name may be taken: by the guest that this one was restored from, or by one that was renamed. */
+int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
+                        struct storaged_error *err)
+{
+        const char *from = json_get_string(args, "path") ?: "";
+        AUTO(freep) char *data = NULL, *to = NULL;
+        size_t len = 0;
+        int r = fs_read_file(from, FILE_MAX, &data, &len);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : error_set(err, r, "can't read %s: %s", from, strerror(-r));
+        if (str_printf(&to, "%s" NVRAM_DIRECTORY "%s_VARS-%lld.fd", root, virDomainGetName(domain),
+                       (long long) time(NULL)) < 0)
+                return -ENOMEM;
+        if (virDomainIsActive(domain) != 0)
+                return error_set(err, -EBUSY, "it has just been started");
+        r = store(to, data, len);
+        if (r < 0)
+                return error_set(err, r, "can't write %s: %s", to, strerror(-r));
+        return (*ret = TEXTS("path", to + strlen(root))) ? 0 : -ENOMEM;
 }

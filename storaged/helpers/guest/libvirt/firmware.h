@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The UEFI variables and the TPM state that libvirt keeps on a guest's node. Both calls take args["xml"], and work
- * without libvirtd. args["firmware"] is {KIND: a file, compressed and in Base64, or "" if it was deleted}.
+ * The UEFI variables and the TPM state that libvirt keeps on a guest's node. Reading and writing take args["xml"], and
+ * work without libvirtd. args["firmware"] is {KIND: a file, compressed and in Base64, or "" if it was deleted}.
  */
 #pragma once
 
+#include <libvirt/libvirt.h>
 #include <storaged/error.h>
 
 #include "wire/json.h"
@@ -18,3 +19,6 @@ int packed_decode(const char *text, char **ret, size_t *ret_len);
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
 /* Creates the missing files. With args["replace"] it also replaces those that differ, and keeps them as *.replaced. */
 int firmware_write(const char *root, json_object *args, struct storaged_error *err);
+/* Copies the stopped guest's file args["path"] to libvirt's directory → {"path"}; nothing if there is no such file. */
+int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
+                        struct storaged_error *err);

@@ -160,6 +160,8 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         if (str_skip(op, "export-"))
                 return export_run_in_domain(domain, json_get_string(call, "root") ?: "", str_skip(op, "export-"), args,
                                             ret, err);
+        if (str_eq(op, "copy-nvram"))
+                return firmware_copy_nvram(domain, json_get_string(call, "root") ?: "", args, ret, err);
         if (str_eq(op, "grant"))
                 return grant_disk(domain, json_get_string(call, "root") ?: "", args, err);
         if (str_eq(op, "fill"))
