@@ -13,14 +13,17 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define CHECK_USEC (250 * USEC_PER_MSEC)
+#define CHECK_USEC (50 * USEC_PER_MSEC)
+#define QUIET_USEC (10 * USEC_PER_SEC)
 #define COPY_TIMEOUT_S (7 * 24 * 3600)
 
 typedef struct Export {
         const Guest *guest;
         const char *directory;
-        json_object *files, *backup; /* the answers to "prepare" and "begin" */
-        bool is_over;                /* the copying */
+        json_object *files, *backup;  /* the answers to "prepare" and "begin" */
+        bool is_over;                 /* the copying */
+        bool is_ended;                /* the backup, or the duty has it */
+        struct storaged_error reason; /* for giving up; qemu-img may be the first to fail of it */
 } Export;
 
 static void export_deinit(Export *x)
@@ -67,19 +70,54 @@ static int copy_disks(Job *j, void *export, struct storaged_error *err)
         return r;
 }
 
+static int end_or_defer(Job *j, void *export, struct storaged_error *err)
+{
+        Export *x = export;
+
+        job_undo(j);
+        if (end_backup(j, x->guest->uuid, !x->backup, err) < 0)
+                (void) duty_add(job_get_core(j), &export_duty, x->guest->uuid, strdup(x->guest->uuid));
+        x->is_ended = true;
+        return 0;
+}
+
+/*
+ * QEMU ends a backup only after the requests in flight, and one that zeroes or discards can save gigabytes. QEMU only
+ * appends to a scratch file, so that still succeeds while we keep emptying it.
+ */
+static int drop_scratch(Job *j, void *export, struct storaged_error *err)
+{
+        const Export *x = export;
+        uint64_t grown_usec = now_usec();
+
+        job_undo(j);
+        while (!x->is_ended || now_usec() < grown_usec + QUIET_USEC) {
+                AUTO_JSON *files = NULL;
+
+                if (job_guest_agent(j, x->guest, NULL, "export-scratch", TEXTS("drop", "1"), &files, err) < 0 ||
+                    !json_get(files, "exists") || job_sleep(j, CHECK_USEC, err) < 0)
+                        break;
+                if (json_get(files, "grown"))
+                        grown_usec = now_usec();
+        }
+        return 0;
+}
+
 static int watch_scratch(Job *j, void *export, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        const Export *x = export;
+        Export *x = export;
         int r = 0;
 
         while (r >= 0 && x->backup && !x->is_over)
-                r = ask(j, x, "export-check", NULL, err) ?: job_sleep(j, CHECK_USEC, err);
-        if (r < 0 && r != -ECANCELED) /* qemu-img may be the first to fail of it */
+                r = ask(j, x, "export-scratch", NULL, err) ?: job_sleep(j, CHECK_USEC, err);
+        if (r < 0 && r != -ECANCELED) {
                 job_log(j, "giving up: %s", err->text);
+                x->reason = *err;
+        }
         job_undo(j);
-        if (end_backup(j, x->guest->uuid, !x->backup, &ignored) < 0)
-                (void) duty_add(job_get_core(j), &export_duty, x->guest->uuid, strdup(x->guest->uuid));
+        /* By now the copy is complete, or our error discards it. */
+        (void) job_both(j, drop_scratch, end_or_defer, x, &ignored);
         return r;
 }
 
@@ -97,7 +135,8 @@ static int back_up(Job *j, Export *x, struct storaged_error *err)
         (void) fault_point("export.guest.begun");
         if (!json_get(x->backup, "frozen"))
                 job_log(j, "no agent has frozen the guest, so the disks are as after a power cut");
-        return job_both(j, watch_scratch, copy_disks, x, err);
+        r = job_both(j, watch_scratch, copy_disks, x, err);
+        return x->reason.code < 0 ? error_set(err, x->reason.code, "%s", x->reason.text) : r;
 }
 
 int job_guest_export(Job *j, const Guest *g, const char *directory, struct storaged_error *err)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm guest export, snapshot, start and stop, with a libvirt guest that writes."""
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -10,7 +11,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import IS_ASAN, DaemonTest, main, run, tmpfs, wait_until
-from libvirtd import has_libvirt
+from libvirtd import PATIENCE, has_libvirt
 from libvirtguest import WithLibvirt
 
 
@@ -65,6 +66,29 @@ class Export(WithLibvirt, DaemonTest):
         shutil.rmtree(self.backup)
         self.virsh("start", "web", "--paused")
         self.assertEqual(variables().read_bytes(), data)
+
+    def test_one_large_write_does_not_fill_the_scratch(self):
+        self.virsh("destroy", "web")
+        self.libvirtd.stop()
+        self.enterContext(tmpfs(self.libvirtd.top + "/lib/libvirt/images", "1056m"))
+        self.libvirtd.start()
+        large = self.d.alloc("two", 100, format="raw", size="1536M")
+        run("qemu-io", "-f", "raw", "-t", "unsafe", *(f"-cwrite -P 7 {mib}M 32M" for mib in range(0, 1536, 32)), self.d.path(large))
+        self.boot(self.volid, large)
+        tool = pathlib.Path(self.tmp, "qemu-img")  # a target that hangs until the backup is over
+        tool.write_text(f"#!/bin/sh\n: > {self.tmp}/copying; while [ -e {self.tmp}/copying ]; do sleep 0.1; done; exit 1\n")
+        tool.chmod(0o755)
+        self.d.stop()
+        self.start_daemon(wrapper=("unshare", "-m", "--propagation", "slave", "sh", "-c", f'mount --bind {tool} /usr/bin/qemu-img; exec "$@"', "sh"))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            refusal = pool.submit(self.refusal, self.backup)
+            wait_until(pathlib.Path(self.tmp, "copying").exists, "the copy has begun", PATIENCE)
+            self.virsh("qemu-monitor-command", "web", "--hmp", 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "write -z 0 1536M"')
+            os.unlink(self.tmp + "/copying")
+            self.assertIn("less than 1 GiB", refusal.result())
+        run("qemu-io", "-f", "raw", "-rU", "-cread -P 0 1535M 1M", self.d.path(large))
+        self.assertEqual(os.listdir(self.backup), [])
+        self.guest.writes()
 
     def test_a_failure_leaves_no_backup_behind(self):
         with tmpfs(self.backup, "256k"):

@@ -175,6 +175,32 @@ static int op_check(const Export *x)
                          path);
 }
 
+static int op_drop(const Export *x)
+{
+        AUTO(globfree) glob_t files = { 0 };
+        char pattern[PATH_MAX];
+        bool has_grown = false;
+
+        (void) snprintf(pattern, sizeof(pattern), "%s" SCRATCH "/" OURS "-%s-*.qcow2", x->root, x->uuid);
+        (void) glob(pattern, 0, NULL, &files);
+        for (size_t i = 0; i < files.gl_pathc; i++) {
+                AUTO(closep) int fd = open(files.gl_pathv[i], O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+                has_grown |= fd >= 0 && lseek(fd, 0, SEEK_END) > 0 && ftruncate(fd, 0) == 0;
+        }
+        return (*x->ret = TEXTS("exists", files.gl_pathc > 0 ? "1" : NULL, "grown", has_grown ? "1" : NULL)) ? 0
+                                                                                                             : -ENOMEM;
+}
+
+int export_tend_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
+                        struct storaged_error *err)
+{
+        Export x = { .root = root, .ret = ret, .err = err };
+
+        (void) snprintf(x.uuid, sizeof(x.uuid), "%s", uuid ?: "");
+        return json_get(args, "drop") ? op_drop(&x) : op_check(&x);
+}
+
 static bool describe_disk(const Export *x, const char *target, xmlNode *list)
 {
         xmlNode *disk = xml_add(list, "disk");
@@ -251,8 +277,8 @@ int export_run_in_domain(virDomain *domain, const char *root, const char *op, js
                 const char *name;
                 int (*run)(const Export *x);
         } ops[] = {
-                { "prepare", op_prepare }, { "begin", op_begin },   { "check", op_check },
-                { "end", op_end },         { "commit", op_commit }, { "discard", op_discard },
+                { "prepare", op_prepare }, { "begin", op_begin },     { "end", op_end },
+                { "commit", op_commit },   { "discard", op_discard },
         };
         Export x = { domain, root, json_get_string(args, "directory") ?: "", .args = args, .ret = ret, .err = err };
         const time_t now = time(NULL);

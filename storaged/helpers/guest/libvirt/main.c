@@ -188,6 +188,10 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
                 return firmware_read(json_get_string(call, "root") ?: "", json_get(call, "args"), ret, err);
         if (str_eq(op, "write-firmware"))
                 return firmware_write(json_get_string(call, "root") ?: "", json_get(call, "args"), err);
+        if (str_eq(op, "export-scratch"))
+                return export_tend_scratch(json_get_string(call, "root") ?: "",
+                                           json_get_string(json_get(call, "guest"), "uuid"), json_get(call, "args"),
+                                           ret, err);
         if (str_eq(op, "probe"))
                 return event_probe(json_get(call, "args"), ret);
         if (str_eq(op, "read-status"))
