@@ -45,6 +45,7 @@ static const JsonField need_fields[] = {
         JSON_STRING(Need, path, "path", JSON_LENIENT),
         JSON_STRING(Need, format, "format", JSON_LENIENT),
         JSON_STRING(Need, host_disk, "host-disk", JSON_LENIENT),
+        JSON_STRING(Need, device_id, "device-id", JSON_LENIENT),
         JSON_STRING(Need, pinned, "pinned", JSON_LENIENT),
         JSON_STRING(Need, io_status, "io-status", JSON_LENIENT),
         JSON_STRING(Need, device, "device", JSON_LENIENT),

@@ -56,6 +56,7 @@ typedef struct Need {
         StrList aliases; /* its ids, if several storages contain it */
         char *path, *format;
         char *host_disk;                             /* sdb, dm-3: the disk behind a path in /dev */
+        char *device_id;                             /* of such a path; the same on all nodes */
         char *pinned;                                /* why it can't move */
         char *io_status, *device, *qdev, *node_name; /* from QEMU's query-block */
         uint64_t size;

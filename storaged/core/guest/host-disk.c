@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fs.h"
 #include "base/macro.h"
 #include "base/str.h"
 
@@ -37,4 +38,32 @@ int host_disk_find(const char *root, const char *path, char **name)
                 return str_set(name, last_part(disk));
         }
         return str_set(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
+}
+
+/* Its first line, or NULL. */
+static char *read_attribute(const char *root, const char *disk, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        char *text = NULL;
+
+        if (str_printf(&path, "%s/sys/class/block/%s/%s", root, disk, name) >= 0 &&
+            fs_read_file(path, 4096, &text, NULL) >= 0)
+                text[strcspn(text, "\n")] = '\0';
+        return text;
+}
+
+int host_disk_identify(const char *root, const char *path, char **id)
+{
+        AUTO(freep) char *link = NULL, *device = NULL, *disk = NULL, *uuid = NULL, *part = NULL, *wwid = NULL;
+        int r = host_disk_find(root, path, &disk) ?: str_printf(&link, "%s%s", root, path);
+
+        if (r < 0 || !disk || !(device = realpath(link, NULL)))
+                return r;
+        uuid = read_attribute(root, last_part(device), "dm/uuid");
+        if (uuid && !str_skip(uuid, "mpath-"))
+                return uuid[0] ? str_set(id, uuid) : 0;
+        part = read_attribute(root, last_part(device), "partition");
+        wwid = read_attribute(root, disk, "device/wwid") ?: read_attribute(root, disk, "wwid");
+        /* A vendor's own text may be the same for the local disks of all nodes. */
+        return wwid && !str_skip(wwid, "t10.") ? str_printf(id, "%s/%s", wwid, part ?: "0") : 0;
 }

@@ -673,7 +673,8 @@ static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_NEED (n, g)
                         if (r >= 0 && !n->volid && n->path)
-                                r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk);
+                                r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk)
+                                            ?: host_disk_identify(job_get_core(j)->paths.root, n->path, &n->device_id);
         return r;
 }
 

@@ -11,6 +11,7 @@
 #include "base/macro.h"
 #include "core/guest/agent.h"
 #include "core/guest/guest.h"
+#include "core/guest/host-disk.h"
 #include "core/guest/overlays.h"
 #include "core/guest/places.h"
 #include "core/job/thread.h"
@@ -28,13 +29,16 @@ typedef struct File {
         char *path;            /* of the archive, if it is inside one */
         uint64_t offset, size; /* there */
         json_object *found;    /* from helpers/guest/image-file.h */
+        char *device_id;
         Inventory guests;
-        bool is_needed; /* by any of them, in any way */
+        const Guest *above; /* one of them that has it as a backing file */
+        bool is_needed;     /* by any of them, in any way */
 } File;
 
 static void file_deinit(File *f)
 {
         free(f->path);
+        free(f->device_id);
         json_object_put(f->found);
         inventory_deinit(&f->guests);
 }
@@ -231,6 +235,15 @@ static const char *why_pinned(const Guest *g, const Need *n)
         return n->format ? NULL : "its definition does not say which format the disk has: add that";
 }
 
+/* A node that is offline or older gives only the path. Those by ID mean the same on all nodes. */
+static bool is_same_elsewhere(const File *f, const Need *n)
+{
+        if (n->device_id)
+                return str_eq(n->device_id, f->device_id);
+        return str_eq(n->path, f->path) &&
+               (json_get_bool(f->found, "network", false) || (f->device_id && strstr(f->path, "/by-id/")));
+}
+
 /* Gives each guest that would have to follow the file its name as an id, so that the rules for volumes apply. */
 static int find_guests(Job *j, File *f, struct storaged_error *err)
 {
@@ -241,18 +254,22 @@ static int find_guests(Job *j, File *f, struct storaged_error *err)
         const bool is_network = json_get_bool(f->found, "network", false);
 
         json_object_put(TAKE(f->found));
-        query.node = place.volid || is_network ? NULL : here;
+        if (r >= 0)
+                r = move_check_memory(host_disk_identify(job_get_core(j)->paths.root, f->path, &f->device_id), err);
+        query.node = place.volid || is_network || f->device_id ? NULL : here;
         r = r ?: job_inventory(j, &query, &f->guests, err) ?: inspect(j, f, err);
         INVENTORY_EACH (g, &f->guests)
                 GUEST_EACH_NEED (n, g) {
                         const StorageConfig *s = place.volid ? move_find_storage(j, place.volid, NULL) : NULL;
                         bool is_same = str_eq(g->node, here)
                                                ? json_get(json_get(f->found, "same"), n->path ?: "") != NULL
-                                               : is_network && str_eq(n->path, f->path);
+                                               : is_same_elsewhere(f, n);
 
                         if (r < 0 || !(is_same || (s && s->is_shared && need_has_id(n, place.volid))))
                                 continue;
                         f->is_needed = true;
+                        if (n->role == NEED_BACKING)
+                                f->above = g;
                         if (n->role != NEED_BACKING && n->role != NEED_ARGUMENT)
                                 r = move_check_memory(strlist_adds(&n->aliases, f->name)
                                                               ?: str_set(&n->pinned, n->pinned ?: why_pinned(g, n)),
@@ -422,6 +439,11 @@ int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error 
         r = find_guests(j, &f, err) ?: read_use(&f, &ret->use, err) ?: read_image(j, &f, ret, err);
         if (r < 0)
                 return r;
+        if (f.above)
+                job_log(j,
+                        "warning: %s is only a backing file of guest %s, which keeps using it. The copy lacks what "
+                        "that guest has written: to move its disk, use `pvesm guest move`",
+                        path, f.above->id);
         if (json_add_uint(name, "vmid", find_vmid(job_get_core(j), &f)) < 0)
                 return error_oom(err);
         volume_name_read(name, &ret->name);

@@ -15,7 +15,7 @@ DEVICE = "<disk type='block'><driver type='raw' cache='none'/><source dev='{}'/>
 
 
 class Devices(SnapshotCase):
-    UP = ("--nodes", "2", "--luns", "1", "--size", "1024", "--lock", "dlm", "--storaged")
+    UP = ("--nodes", "2", "--luns", "2", "--size", "1024", "--lock", "dlm", "--storaged")
     LOCKING = "dlm"
 
     def define(self, n, name, disk="", more=""):
@@ -68,6 +68,13 @@ class Devices(SnapshotCase):
         self.run_on(1, "pvesm guest move plain own --delete 1 && [ $(stat -c %u /run/own/images/902/*) = 64055 ]")
         self.refused(1, "pvesm guest move plain ibm", "dynamic_ownership")
         self.run_on(1, "virsh domblklist plain | grep /run/own && ! pvesm list ibm | grep 902")
+
+    def test_a_lun_that_another_nodes_guest_writes_to_does_not_move(self):
+        spare = "$(for m in /sys/block/dm-*; do grep -q ^mpath $m/dm/uuid && ! pvs /dev/${m##*/} > /dev/null 2>&1 && echo /dev/${m##*/}; done)"
+        self.run_on(2, f"ln -s {spare} /dev/ledger")
+        self.define(2, "ledger", DEVICE.format("/dev/ledger"))
+        self.run_on(2, "virsh start ledger --paused")
+        self.refused(1, f"pvesm move {spare} ibm", "used on node 'n2'")
 
     def test_an_unplugged_volume_goes_to_the_node_that_asks(self):
         volume, lease = "ibm:vm-901-disk-0", f"{RECORDS}/leases/ibm/vm-901-disk-0"

@@ -91,6 +91,7 @@ class Guests(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.guest.writes()
         self.assertIn(f"{self.top}: yes\n  guest: web\n  method: mirror", self.d.pvesm("guest", "move", "--all", "two", "--dry-run").out)
+        self.assertIn("only a backing file of guest web", self.d.pvesm("move", self.base, "one", "--vmid", "300").out)
         self.d.pvesm("guest", "move", "web", "two", "--delete", "1")
         self.domain_runs_on(*self.new)
         self.assertEqual([os.path.exists(file) for file in (self.base, self.top, self.empty)], [True, False, False])
