@@ -28,9 +28,9 @@ static int add_disk(Job *j, const Need *n, Migration *m, struct storaged_error *
 {
         AUTO_JSON *stat = NULL, *snapshots = NULL;
         LocalDisk *d;
-        int r = job_migration_call(j, VOLUME_STAT, n->volid, json_object_new_object(), &stat, err)
-                        ?: job_migration_call(j, VOLUME_LIST_SNAPSHOTS, n->volid, json_object_new_object(), &snapshots,
-                                              err);
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, n->volid, json_object_new_object(), &stat, err)
+                        ?: job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, n->volid,
+                                            json_object_new_object(), &snapshots, err);
 
         if (r < 0 && (!stat || r != -EOPNOTSUPP))
                 return r;
@@ -136,15 +136,15 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
         AUTO(freep) char *storage = strndup(d->from, strcspn(d->from, ":"));
         AUTO_JSON *volid = NULL, *path = NULL;
         json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
-        int r = job_migration_call(j, VOLUME_ALLOC, storage ?: "",
-                                   json_with(args, "size", json_object_new_uint64(d->size)), &volid, err);
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, storage ?: "",
+                                 json_with(args, "size", json_object_new_uint64(d->size)), &volid, err);
 
         if (r < 0)
                 return r;
         if (str_set(&d->to, json_object_get_string(volid) ?: "") < 0)
                 return error_oom(err);
         r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err)
-                    ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_migration_call(j, VOLUME_PATH, d->to, json_object_new_object(), &path, err);
+                    ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
         return r >= 0 && str_set(&d->to_path, json_get_string(path, "path")) < 0 ? error_oom(err) : r;
 }
 
@@ -213,16 +213,17 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
 static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
 {
         AUTO_JSON *snapshots = NULL;
-        int r = job_migration_call(j, VOLUME_LIST_SNAPSHOTS, volid, json_object_new_object(), &snapshots, err);
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, volid, json_object_new_object(), &snapshots,
+                                 err);
 
         if (r < 0 && r != -EOPNOTSUPP)
                 return r;
         if (json_count_rows(snapshots) > 0)
                 return error_set(err, -EBUSY, "its snapshots can't go along: delete them first");
         (void) job_migration_on_volume(j, volid, false, err);
-        return job_migration_call(j, VOLUME_FREE, volid,
-                                  json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),
-                                  NULL, err);
+        return job_volume_by_id(j, (VolumeCall) { VOLUME_FREE }, volid,
+                                json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),
+                                NULL, err);
 }
 
 void job_local_disks_free(Job *j, const Migration *m)

@@ -119,21 +119,10 @@ const StorageConfig *migration_find_storage(const Core *c, const char *volid)
         return volid && volid_split(volid, id, &volname, NULL) >= 0 ? config_find(c->config, id) : NULL;
 }
 
-int job_migration_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
-                       struct storaged_error *err)
-{
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
-        AUTO_JSON *owned = args;
-        const VolumeCall call = { op, storage, str_skip(strchrnul(volid, ':'), ":"), owned,
-                                  .is_part = op == VOLUME_ALLOC || op == VOLUME_FREE };
-
-        return storage && owned ? job_volume(j, &call, ret, err) : error_oom(err);
-}
-
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err)
 {
-        return job_migration_call(j, is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE, volid,
-                                  json_object_new_object(), NULL, err);
+        return job_volume_by_id(j, (VolumeCall) { is_activation ? VOLUME_ACTIVATE : VOLUME_DEACTIVATE }, volid,
+                                json_object_new_object(), NULL, err);
 }
 
 /* libvirt's hook has left them to the migration. */

@@ -27,9 +27,6 @@ int job_migration_resume(Job *j, const Migration *m, struct storaged_error *err)
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err);
 /* Borrowed until the next wait; NULL if `volid` is NULL or on no storage. */
 const StorageConfig *migration_find_storage(const Core *c, const char *volid);
-/* Takes `args`. `volid` may be only a storage. */
-int job_migration_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
-                       struct storaged_error *err);
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err);
 /*
  * The guest is this node's. If it was lost on the way, starts it afresh, or releases its disks. *ret_is_active may be

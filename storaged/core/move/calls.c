@@ -24,17 +24,7 @@ int move_set_text(char **text, const char *value, struct storaged_error *err)
 int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
               struct storaged_error *err)
 {
-        AUTO_JSON *owned = args;
-        const char *colon = strchrnul(volid, ':');
-        AUTO(freep) char *storage = strndup(volid, (size_t) (colon - volid));
-        VolumeCall call = { .op = op,
-                            .storage = storage,
-                            .volname = *colon ? colon + 1 : NULL,
-                            .args = owned,
-                            .is_part = true,
-                            .is_move = true };
-
-        return storage && owned ? job_volume(j, &call, ret, err) : error_oom(err);
+        return job_volume_by_id(j, (VolumeCall) { op, .is_move = true }, volid, args, ret, err);
 }
 
 int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)

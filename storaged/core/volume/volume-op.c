@@ -86,3 +86,16 @@ int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storage
         volume_call(job_get_core(j), call, job_call_on_reply, wait);
         return job_call_wait(wait, volume_op_has(op, OP_LOCKED) ? job_stop_at_end : NULL, NULL, ret, err);
 }
+
+int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,
+                     struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *owned = args;
+
+        call.storage = storage;
+        call.volname = str_skip(strchrnul(volid, ':'), ":");
+        call.args = owned;
+        call.is_part = true;
+        return storage && owned ? job_volume(j, &call, ret, err) : error_oom(err);
+}

@@ -69,6 +69,9 @@ const char *volume_get_storage(Core *c, const VolumeCall *call);
 void volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
 /* Waits for the result; for calls that have no task of their own. A stopped job still waits for the end of a change. */
 int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storaged_error *err);
+/* The same as a part of the job's task, for a volume id or a storage id. Takes `args`; NULL: out of memory. */
+int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,
+                     struct storaged_error *err);
 
 /* Until hold_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
 int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
