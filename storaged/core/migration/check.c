@@ -156,7 +156,7 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
         if (r >= 0)
                 r = check_release(j, request->target, err);
         if (r >= 0 && request->with_local_disks)
-                r = job_local_disks_collect(j, g, ret, &copied, err);
+                r = job_local_disks_collect(j, g, request->target, ret, &copied, err);
         if (r >= 0)
                 r = job_migrate_check_disks(j, g, request->target, &copied, err);
         if (r >= 0)

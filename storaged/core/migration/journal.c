@@ -16,10 +16,18 @@ static const JsonField disk_fields[] = {
         JSON_UINT(LocalDisk, vmid, "vmid"),
         JSON_UINT(LocalDisk, size, "size"),
         JSON_UINT(LocalDisk, needed, "needed"),
+        JSON_STRING(LocalDisk, storage, "storage", JSON_REQUIRED),
         JSON_STRING(LocalDisk, from, "from", JSON_REQUIRED),
         JSON_STRING(LocalDisk, from_path, "from-path", JSON_REQUIRED),
         JSON_STRING(LocalDisk, to, "to"),
         JSON_STRING(LocalDisk, to_path, "to-path"),
+        { 0 },
+};
+
+static const JsonField medium_fields[] = {
+        JSON_STRING(LocalMedium, slot, "slot", JSON_REQUIRED),
+        JSON_STRING(LocalMedium, path, "path", JSON_REQUIRED),
+        JSON_STRING(LocalMedium, fingerprint, "fingerprint", JSON_REQUIRED),
         { 0 },
 };
 
@@ -40,6 +48,7 @@ static const JsonField fields[] = {
         JSON_TREE(Migration, snapshots, "snapshots"),
         JSON_STRINGS(Migration, volumes, "volumes", JSON_ALWAYS),
         JSON_STRUCTS(Migration, disks, "disks", disk_fields),
+        JSON_STRUCTS(Migration, media, "media", medium_fields),
         { 0 },
 };
 

@@ -29,9 +29,15 @@ enum migration_state {
 typedef struct LocalDisk {
         char *slot, *format;
         uint64_t vmid, size, needed;
-        char *from, *from_path;
-        char *to, *to_path; /* only on the target */
+        char *storage;          /* on the target */
+        char *from, *from_path; /* a file that is no volume has its path in both */
+        char *to, *to_path;     /* only on the target */
 } LocalDisk;
+
+/* An ISO image that the target must have under the same path. */
+typedef struct LocalMedium {
+        char *slot, *path, *fingerprint;
+} LocalMedium;
 
 typedef struct Migration {
         char id[MIGRATION_ID_SIZE];
@@ -47,6 +53,7 @@ typedef struct Migration {
         json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
         StrList volumes;          /* those with tickets */
         VEC(LocalDisk) disks;
+        VEC(LocalMedium) media;
 } Migration;
 
 typedef VEC(Migration) Migrations;

@@ -6,67 +6,115 @@
 
 #include "base/log.h"
 #include "core/config/config.h"
+#include "core/guest/agent.h"
 #include "core/migration/parts.h"
+#include "core/move/file.h"
+#include "core/move/old-file.h"
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
-static const char *find_obstacle(const Guest *g, const Need *drive)
+static const char *find_obstacle(const Guest *g, const Need *drive, bool is_file)
 {
         if (!g->is_running)
                 return "only a running guest takes its disks along: start it";
         if (!drive->is_attached || !drive->is_configured)
                 return "its definition has a pending change: restart the guest";
         GUEST_EACH_NEED (n, g)
-                if (n->role == NEED_BACKING && str_eq(n->slot, drive->slot))
+                if (n->role == NEED_BACKING && str_eq(n->slot, drive->slot) && (!is_file || n->is_configured))
                         return "it has a backing file: move it to a shared storage";
         return drive->pinned;
 }
 
-static int add_disk(Job *j, const Need *n, Migration *m, struct storaged_error *err)
+/* The first that has images as files. */
+static const char *choose_storage(const Core *c, const char *target)
 {
-        AUTO_JSON *stat = NULL, *snapshots = NULL;
-        LocalDisk *d;
-        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, n->volid, json_object_new_object(), &stat, err)
-                        ?: job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, n->volid,
-                                            json_object_new_object(), &snapshots, err);
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
 
-        if (r < 0 && (!stat || r != -EOPNOTSUPP))
-                return r;
-        if (json_count_rows(snapshots) > 0)
-                return error_set(err, -EXDEV, "disk %s: %s", n->slot,
-                                 "its snapshots can't go along: delete them first");
+                if (s->type && s->type->naming == STORAGED_NAMING_FILE && !s->is_shared &&
+                    (s->contents & STORAGED_CONTENT_IMAGES) && storage_config_is_enabled_on(s, target))
+                        return s->id;
+        }
+        return NULL;
+}
+
+static const char *find_flaw(const Need *n, const Source *s, const char *storage)
+{
+        if (s->snapshots.n > 0)
+                return "its snapshots can't go along: delete them first";
         if (path_is_device(n->path ?: "") &&
             str_eq(n->format, "qcow2")) /* libvirt's mirror can't wait for an extension */
-                return error_set(err, -EXDEV, "disk %s: %s", n->slot,
-                                 "it is qcow2 on LVM: move it to a shared storage");
-        if (!str_eq(n->format, json_get_string(stat, "format")))
-                return error_set(err, -EXDEV, "disk %s: %s", n->slot,
-                                 "its definition names another format than its storage");
+                return "it is qcow2 on LVM: move it to a shared storage";
+        if (!str_eq(n->format, s->stat.format))
+                return "its definition names another format than its storage";
+        return storage ? NULL : "the target has no local directory for images: allow them with `pvesm set --content`";
+}
+
+static int add_disk(Job *j, const Need *n, const char *from, const char *target, Migration *m,
+                    struct storaged_error *err)
+{
+        AUTO(source_deinit) Source s = { 0 };
+        const char *storage;
+        LocalDisk *d;
+        int r = source_read(j, &(Inventory) { 0 }, from, &s, err);
+
+        if (r >= 0 && s.name.vmid == 0)
+                r = move_choose_vmid(j, &s.name.vmid, err);
+        if (r < 0)
+                return r;
+        storage = path_is_local(from) ? choose_storage(job_get_core(j), target) : s.name.storage;
+        if (find_flaw(n, &s, storage))
+                return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_flaw(n, &s, storage));
         if (VEC_PUSH(&m->disks, (LocalDisk) { 0 }) < 0)
                 return error_oom(err);
         d = &m->disks.items[m->disks.n - 1];
-        d->vmid = json_get_uint(stat, "vmid", 0);
-        d->size = json_get_uint(stat, "size", 0);
-        d->needed = MIN(d->size, json_get_uint(stat, "used", 0));
-        if (str_set(&d->slot, n->slot) < 0 || str_set(&d->format, n->format) < 0 || str_set(&d->from, n->volid) < 0 ||
-            str_set(&d->from_path, n->path) < 0)
+        *d = (LocalDisk) { .vmid = s.name.vmid, .size = s.stat.size, .needed = MIN(s.stat.size, s.stat.used) };
+        if (str_set(&d->slot, n->slot) < 0 || str_set(&d->format, n->format) < 0 || str_set(&d->from, from) < 0 ||
+            str_set(&d->from_path, n->path) < 0 || str_set(&d->storage, storage) < 0)
                 return error_oom(err);
         return 0;
 }
 
-int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots, struct storaged_error *err)
+static int read_fingerprint(Job *j, const char *path, char **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("path", path), *answer = NULL;
+        int r = args ? job_agent(j, AGENT_LIBVIRT, "fingerprint", NULL, args, &answer, err) : error_oom(err);
+
+        return r >= 0 && str_set(ret, json_get_string(answer, "fingerprint")) < 0 ? error_oom(err) : r;
+}
+
+static int add_medium(Job *j, const Need *n, Migration *m, struct storaged_error *err)
+{
+        LocalMedium *d = VEC_PUSH(&m->media, (LocalMedium) { 0 }) < 0 ? NULL : &m->media.items[m->media.n - 1];
+
+        if (!d || str_set(&d->slot, n->slot) < 0 || str_set(&d->path, n->path) < 0)
+                return error_oom(err);
+        return read_fingerprint(j, n->path, &d->fingerprint, err);
+}
+
+int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
+                            struct storaged_error *err)
 {
         GUEST_EACH_NEED (n, g) {
                 const StorageConfig *s = migration_find_storage(job_get_core(j), n->volid);
+                const bool is_volume = s && !volume_is_lease_only(job_get_core(j), n->volid);
+                const bool is_regular = path_is_local(n->path) && !path_is_device(n->path);
+                int r;
 
-                if (!s || s->is_shared || !need_is_drive(n) || n->role != NEED_DISK || !need_is_unshared(n))
+                if (!need_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
                         continue;
-                if (find_obstacle(g, n))
-                        return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n));
-                if (add_disk(j, n, m, err) < 0)
-                        return err->code;
+                if (n->is_cdrom && is_regular)
+                        r = add_medium(j, n, m, err);
+                else if (n->role != NEED_DISK || !need_is_unshared(n) || !(is_volume || is_regular))
+                        continue;
+                else if (find_obstacle(g, n, !is_volume))
+                        r = error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
+                else
+                        r = add_disk(j, n, is_volume ? n->volid : n->path, target, m, err);
+                if (r < 0)
+                        return r;
                 if (strlist_adds(slots, n->slot) < 0)
                         return error_oom(err);
         }
@@ -79,6 +127,8 @@ int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storag
                 char id[STORAGE_ID_MAX];
                 const char *volname;
 
+                if (path_is_local(d->from))
+                        continue;
                 if (VEC_PUSH(ret, NULL) < 0)
                         return error_oom(err);
                 if (volid_split(d->from, id, &volname, err) < 0 ||
@@ -95,13 +145,27 @@ void local_holds_deinit(LocalHolds *holds)
         VEC_DEINIT(holds);
 }
 
+static int check_media(Job *j, const Migration *m, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->media) {
+                AUTO(freep) char *here = NULL;
+                int r = read_fingerprint(j, d->path, &here, err);
+
+                if (r < 0 && r != -ENOENT)
+                        return r;
+                if (!str_eq(here, d->fingerprint))
+                        return error_set(err, -EXDEV,
+                                         "the medium %s is missing or different there: copy it, or run `virsh "
+                                         "change-media %s %s --eject`",
+                                         d->path, m->name, d->slot);
+        }
+        return 0;
+}
+
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err)
 {
         VEC_EACH (d, &m->disks) {
-                char id[STORAGE_ID_MAX];
-                const char *volname;
-                const StorageConfig *s =
-                        volid_split(d->from, id, &volname, err) < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
+                const StorageConfig *s = core_find_usable(job_get_core(j), d->storage, err);
                 const StorageStatus *status;
                 uint64_t needed = 0;
 
@@ -109,13 +173,13 @@ int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err
                         return err->code;
                 status = storage_get_status(job_get_core(j), s);
                 VEC_EACH (other, &m->disks)
-                        needed += volid_is_on(other->from, id) ? other->needed : 0;
+                        needed += str_eq(other->storage, s->id) ? other->needed : 0;
                 if (status->state == STORAGE_ACTIVE && needed > status->avail_bytes)
                         return error_set(err, -ENOSPC,
                                          "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
-                                         needed >> 20, id, status->avail_bytes >> 20);
+                                         needed >> 20, s->id, status->avail_bytes >> 20);
         }
-        return 0;
+        return check_media(j, m, err);
 }
 
 /* A guest whose disk was freed still has its name. */
@@ -133,10 +197,9 @@ static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err
 
 static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(d->from, strcspn(d->from, ":"));
         AUTO_JSON *volid = NULL, *path = NULL;
         json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
-        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, storage ?: "",
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
                                  json_with(args, "size", json_object_new_uint64(d->size)), &volid, err);
 
         if (r < 0)
@@ -157,6 +220,16 @@ int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
         if (r < 0 || m->disks.n == 0)
                 return r;
         return local_disks_rewrite(m, err) ?: migration_enter(job_get_core(j), m, MIGRATION_WAITING, err);
+}
+
+int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err)
+{
+        const Guest g = { .id = m->name, .uuid = m->uuid, .owner = GUEST_LIBVIRT };
+        int r = 0;
+
+        VEC_EACH (d, &m->disks)
+                r = r ?: job_guest_agent(j, &g, NULL, "grant", TEXTS("path", d->to_path, "disk", d->slot), NULL, err);
+        return r;
 }
 
 json_object *local_disks_describe(const Migration *m)
@@ -232,6 +305,11 @@ void job_local_disks_free(Job *j, const Migration *m)
                 const char *volid = migration_is_outgoing(m) ? d->from : d->to;
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
+                if (path_is_local(volid)) {
+                        old_file_note(j, volid, &(Guest) { .name = m->name }, m->target);
+                        job_log(j, "the outdated file %s is kept", volid);
+                        continue;
+                }
                 if (!volid || free_copy(j, volid, migration_is_outgoing(m), &why) >= 0)
                         continue;
                 job_log(j, "warning: the outdated copy '%s' remains: %s", volid, why.text);

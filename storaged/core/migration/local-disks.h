@@ -2,14 +2,16 @@
 #pragma once
 /*
  * The disks that a running guest takes along. The target allocates each on the storage of the same id, and libvirt
- * mirrors it through the relay. The node that does not keep the guest frees its own copies.
+ * mirrors it through the relay. The node that does not keep the guest frees its own copies. A file that is no
+ * volume becomes one, and stays behind as after a move.
  */
 #include "core/migration/journal.h"
 #include "core/volume/hold.h"
 #include "wire/guest.h"
 
-/* On the source: adds the guest's volumes on local storages, and their slots. */
-int job_local_disks_collect(Job *j, const Guest *g, Migration *m, StrList *slots, struct storaged_error *err);
+/* On the source: adds the guest's local volumes, files and media, and their slots. */
+int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
+                            struct storaged_error *err);
 typedef VEC(VolumeHold *) LocalHolds;
 /* Keeps snapshots and resizes away from them during the copy. */
 int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err);
@@ -17,6 +19,8 @@ void local_holds_deinit(LocalHolds *holds);
 /* On the target. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
+/* Once the guest is defined there. */
+int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err);
 /* Turns the source's definition into the target's. -EXDEV: it lacks a disk; the others are changed all the same. */
 int local_disks_rewrite(Migration *m, struct storaged_error *err);
 /* For storaged-libvirt: [{"slot", "to"}]. NULL: out of memory. */

@@ -103,7 +103,7 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         /* If libvirt can't store the first definition of a guest that runs, it forgets the guest, and may start it
          * again. */
         if (r >= 0 && m->is_online && !m->is_transient)
-                r = job_domain_define(j, m->xml ?: "", err);
+                r = job_domain_define(j, m->xml ?: "", err) ?: job_local_disks_grant(j, m, err);
         for (size_t i = 0; r >= 0 && i < m->volumes.n; i++)
                 r = job_migration_on_volume(j, m->volumes.items[i], true, err);
         if (r < 0 || !m->is_online)

@@ -16,6 +16,7 @@
 #include "core/guest/places.h"
 #include "core/job/thread.h"
 #include "core/move/parts.h"
+#include "core/storage/storage.h"
 #include "wire/traits.h"
 
 #define TOOL_TIMEOUT_S 600
@@ -174,22 +175,37 @@ static int add_permitted(const UserConfig *u, json_object *taken)
         return r;
 }
 
-/* The lowest number that neither a guest, a volume on `storage` (or NULL) nor a permission has. */
-static int choose_vmid(Job *j, const char *storage, uint32_t *ret, struct storaged_error *err)
+/* A storage that is down must not hold up the move. */
+static int add_owners(Job *j, json_object *taken)
 {
-        AUTO_JSON *taken = json_object_new_object(), *volumes = NULL;
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                const StorageConfig *s = core_find_usable(c, c->config->storages[i]->id, NULL);
+                AUTO_JSON *volumes = NULL;
+
+                if (s && (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)) &&
+                    storage_get_status(c, s)->state != STORAGE_UNRESPONSIVE)
+                        (void) move_call(j, VOLUME_LIST, s->id, json_object_new_object(), &volumes, &ignored);
+                JSON_EACH (row, volumes)
+                        r = r ?: add_number(taken, json_get_uint(row, "vmid", 0));
+        }
+        return r;
+}
+
+int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
+{
+        AUTO_JSON *taken = json_object_new_object();
         AUTO(inventory_deinit) Inventory guests = { 0 };
         Core *c = job_get_core(j);
         char text[24];
         int r = job_guests_recorded(j, &guests, err);
 
-        if (r >= 0 && storage)
-                r = move_call(j, VOLUME_LIST, storage, json_object_new_object(), &volumes, err);
         if (r < 0)
                 return r;
-        r = add_permitted(access_get_users(c), taken);
-        JSON_EACH (row, volumes)
-                r = r ?: add_number(taken, json_get_uint(row, "vmid", 0));
+        r = add_owners(j, taken) ?: add_permitted(access_get_users(c), taken);
         INVENTORY_EACH (g, &guests) {
                 r = r ?: json_add_bool01(taken, g->id, true);
                 GUEST_EACH_NEED (n, g)
@@ -207,7 +223,7 @@ int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged
         spec->volumes = (const char *const *) sources->items;
         VEC_EACH (source, sources)
                 if (r >= 0 && spec->vmid == 0 && path_is_local(*source))
-                        r = choose_vmid(j, spec->storage, &spec->vmid, err);
+                        r = move_choose_vmid(j, &spec->vmid, err);
         return r;
 }
 

@@ -12,6 +12,8 @@
  * disks, and an upload its path if the request has a VMID. For files it chooses a VMID, if there is none.
  */
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err);
+/* The lowest number that neither a guest, a volume nor a permission has. */
+int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err);
 
 /* As source_read(). ret->volid is the path by which its guest knows it. */
 int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error *err);

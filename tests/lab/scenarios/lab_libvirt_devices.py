@@ -76,6 +76,16 @@ class Devices(SnapshotCase):
         self.run_on(2, "virsh start ledger --paused")
         self.refused(1, f"pvesm move {spare} ibm", "used on node 'n2'")
 
+    def test_a_local_medium_must_be_the_same_on_the_target(self):
+        command, make = "pvesm guest migrate setup n2 --online --with-local-disks", "echo {} > /run/setup.iso; truncate -s 1M /run/setup.iso"
+        self.define(1, "setup", FILE.format("cdrom", "/run/setup.iso"))
+        self.addCleanup(self.on, 2, "virsh destroy setup")
+        self.run_on(1, make.format("new") + "; virsh start setup --paused")
+        for content in "old", "new":
+            self.refused(1, command, "virsh change-media setup hda --eject")
+            self.run_on(2, make.format(content))
+        self.run_on(1, command)
+
     def test_an_unplugged_volume_goes_to_the_node_that_asks(self):
         volume, lease = "ibm:vm-901-disk-0", f"{RECORDS}/leases/ibm/vm-901-disk-0"
         self.define(1, "web")

@@ -62,6 +62,23 @@ class LocalDisks(Migrating):
         self.assertEqual((self.volumes(n2), self.boots()), ([namesake], 2))
         self.assert_has(n1, 1, 5)
 
+    def test_files_outside_the_storages(self):
+        raw, base, top = (f"{self.tmp}/{name}" for name in ("data.img", "cloud.img", "web.qcow2"))
+        for n, file in enumerate((raw, base), 1):
+            run("truncate", "-s", "16M", file)
+            run("qemu-io", "-f", "raw", f"-cwrite -P {n} 5M 1M", file)
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", base, top)
+        xml = self.virsh(self.n1, "dumpxml", "web").out
+        Path(self.tmp, "web.xml").write_text(xml.replace(self.n1.d.path(self.local[0]), raw).replace(self.n1.d.path(self.local[1]), top))
+        self.virsh(self.n1, "define", self.tmp + "/web.xml")
+        self.virsh(self.n1, "start", "web")
+        self.write(self.n1, 1)
+        self.assertEqual(self.migrate("n2", "--with-local-disks"), "")
+        self.assertNotIn(base, self.virsh(self.n2, "dumpxml", "web").out)
+        for file in raw, base, top:
+            os.unlink(file)
+        self.assert_has(self.n2, 1, 5)
+
     def test_a_copy_does_not_become_the_disk_of_another_guest(self):
         xml = Path(self.tmp, "web.xml")
         xml.write_text(xml.read_text().replace(">web<", ">old<").replace(self.n1.root, self.n2.root).replace("/pool/", "/gone/"))

@@ -84,7 +84,7 @@ class Guests(WithLibvirt, DaemonTest):
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.base, self.top)
         run("qemu-img", "create", "-f", "qcow2", "-o", "preallocation=metadata", self.empty, "256M")
         self.virsh("define", xml)
-        self.new = "two:100/vm-100-disk-0.qcow2", "two:100/vm-100-disk-1.qcow2"
+        self.new = "two:101/vm-101-disk-0.qcow2", "two:101/vm-101-disk-1.qcow2"  # storage one has volumes of 100
 
     def test_a_running_guest_comes_in_and_stays_thin(self):
         self.define()
@@ -150,7 +150,7 @@ class Guests(WithLibvirt, DaemonTest):
         xml.write_text(xml.read_text().replace("'qcow2'", "'raw'", 1))
         self.virsh("define", xml)
         self.d.pvesm("move", self.top, "two")
-        run("qemu-img", "compare", "-f", "raw", "-F", "raw", self.top, self.d.path("two:100/vm-100-disk-0.raw"))
+        run("qemu-img", "compare", "-f", "raw", "-F", "raw", self.top, self.d.path("two:101/vm-101-disk-0.raw"))
 
 
 if __name__ == "__main__":

@@ -5,16 +5,20 @@
  */
 #include "helpers/guest/libvirt/migrate.h"
 
+#include <fcntl.h>
 #include <libvirt/virterror.h>
 #include <pthread.h>
+#include <zlib.h>
 
 #include "base/fault.h"
 #include "base/macro.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
+#define HEAD_BYTES (4u << 20)
 #define NEWS_NS 300000000L
 #define UNLIMITED_MIB (INT64_MAX >> 20)
 
@@ -69,6 +73,8 @@ static int describe_for_target(virDomain *domain, json_object *disks, char **ret
                 json_object *row = json_find_row(disks, "slot", xml_get(xml_child(disk, "target"), "dev") ?: "");
                 xmlNode *driver = xml_child(disk, "driver"), *source = xml_child(disk, "source");
 
+                if (row) /* the copy gets the data of all layers */
+                        xml_remove(xml_child(disk, "backingStore"));
                 if (row &&
                     (!xml_set(source, xml_get(source, "dev") ? "dev" : "file", json_get_string(row, "to") ?: "") ||
                      (!str_eq(xml_get(driver, "detect_zeroes"), "unmap") && !xml_set(driver, "detect_zeroes", "on"))))
@@ -188,4 +194,19 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
                                ? domain_fail("limit the migration", err)
                                : 0;
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'migrate-%s'", op);
+}
+
+/* The head of an ISO image has its name, the time it was made and its directories. A seed of cloud-init fits into it.
+ */
+int migrate_fingerprint(const char *path, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) Bytef *head = malloc(HEAD_BYTES);
+        AUTO(closep) int fd = head ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -EBADF;
+        ssize_t n = fd < 0 ? -1 : read(fd, head, HEAD_BYTES);
+        char text[48];
+
+        if (n < 0)
+                return error_set(err, -errno, "can't read %s: %m", path);
+        (void) snprintf(text, sizeof(text), "%lld:%lx", (long long) lseek(fd, 0, SEEK_END), crc32(0, head, (uInt) n));
+        return (*ret = TEXTS("fingerprint", text)) ? 0 : -ENOMEM;
 }

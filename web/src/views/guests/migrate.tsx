@@ -11,7 +11,7 @@ import { type Guest, labelOf } from './queries';
 import { diskText, t } from './texts';
 
 interface Preconditions {
-  local_disks: { cdrom: number }[];
+  local_disks: unknown[];
   allowed_nodes: string[];
   not_allowed_nodes: Record<string, { reason?: string }>;
 }
@@ -52,7 +52,7 @@ export function Migrate({
 }) {
   const route = path`/nodes/${guest.node}/qemu/${guest.id}/migrate`;
   const plain = useApi<Preconditions>(route, {}, FRESH);
-  const hasLocal = !!guest.running && !!plain.data?.local_disks.some(({ cdrom }) => !cdrom);
+  const hasLocal = !!guest.running && !isUnderHa && !!plain.data?.local_disks.length;
   const copying = useApi<Preconditions>(route, WITH_DISKS, { ...FRESH, enabled: hasLocal });
   const copies = hasLocal && !!copying.data?.allowed_nodes.length;
   const { data, error } = copies ? copying : plain;
