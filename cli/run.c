@@ -77,6 +77,28 @@ int run_extractconfig(Cli *c)
 
 /* --- list */
 
+/* An addition for people, so a failure is not reported. Only their guests know of these disks. */
+static void list_named_by_hand(Cli *c)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        const char *heading = "\nDisks that were named by hand:\n";
+
+        if (!c->client || args_get(&c->args, "vmid") || args_get(&c->args, "content"))
+                return;
+        (void) fflush(stdout);
+        cli_add_node(c, &path);
+        strbuf_addf(&path, "/storage/%s/uses", args_get(&c->args, "storage"));
+        if (strbuf_error(&path) == 0)
+                (void) client_call(c->client, &(Request) { .method = "GET", .path = path.data }, &a, &err);
+        JSON_EACH (use, a.data)
+                if (json_get(use, "loose"))
+                        (void) printf("%s%s  %s of guest %s on node %s\n", TAKE(heading) ?: "",
+                                      json_get_string(use, "volid"), json_get_string(use, "slot"),
+                                      json_get_string(use, "guest"), json_get_string(use, "node"));
+}
+
 int run_list(Cli *c)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
@@ -102,6 +124,8 @@ int run_list(Cli *c)
                 rows = span_value(rows.p, rows.len);
         if (rows.p && c->format == OUTPUT_TEXT) {
                 r = volumes_print(&volumes, stdout, rows);
+                if (r >= 0 && output_is_for_people())
+                        list_named_by_hand(c);
         } else if (rows.p && c->format == OUTPUT_JSON) {
                 (void) fwrite(rows.p, 1, rows.len, stdout);
                 (void) fputc('\n', stdout);

@@ -27,7 +27,7 @@ static uint32_t content_of(const struct storaged_list_filter *f, uint32_t vmid)
                        : STORAGED_CONTENT_IMAGES;
 }
 
-/* Skips images that aren't volumes. */
+/* A list skips images that aren't volumes. */
 static int give_row(const Listing *l, const ImageHeader *h)
 {
         const struct storaged_host *host = l->store->cluster.host;
@@ -40,7 +40,7 @@ static int give_row(const Listing *l, const ImageHeader *h)
                 (void) snprintf(volname, sizeof(volname), "%.500s/%.500s", h->parent_name, h->name);
         else
                 (void) snprintf(volname, sizeof(volname), "%s", h->name);
-        if (host->parse_volname(host->handle, volname, &vol, NULL) < 0)
+        if (host->parse_volname(host->handle, volname, &vol, NULL) < 0 && l->filter)
                 return 0;
         row.content = content_of(l->filter, vol.vmid);
         if (l->filter && ((l->filter->vmid && l->filter->vmid != vol.vmid) || !(l->filter->contents & row.content)))

@@ -127,6 +127,8 @@ int volname_parse(enum storaged_naming naming, const char *volname, struct stora
                 wrong = "it has a control character";
         else if (has_long_component(volname))
                 wrong = "a part of it is longer than 255 bytes";
+        else if (naming == STORAGED_NAMING_FILE && str_skip(volname, VOLNAME_LOOSE))
+                wrong = "make a volume of this file first, with `pvesm move`";
         else {
                 set_name(v.volname, volname, len);
                 wrong = parsers[naming](&v);

@@ -19,6 +19,8 @@ static int permit_volume(const Request *r, const char *volid, struct storaged_er
         const char *volname;
         int n = volid_split(volid, storage, &volname, err);
 
+        if (n >= 0 && volume_is_lease_only(r->core, volid) && !str_eq(r->user, ROOT_USER))
+                return error_set(err, -EACCES, "'%s' is not a volume, so only root may move it", volid);
         return n < 0 ? n : access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
 }
 
@@ -57,7 +59,7 @@ static int permit_target(const Request *r, const char *volid, const char *target
         AUTO_JSON *name = NULL;
         int n = access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err);
 
-        if (n < 0 || str_eq(r->route->method, "GET"))
+        if (n < 0 || str_eq(r->route->method, "GET") || volume_is_lease_only(r->core, volid))
                 return n;
         n = volume_info(r->core, volid, &name, err);
         return n < 0 ? n : move_require_target(r->core, r->user, name, target, err);

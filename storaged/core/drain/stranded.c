@@ -104,7 +104,10 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const D
                         continue;
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
                                 n->path ?: n->volid, n->slot);
-                r = block(plan, g, CAUSE_UNLISTED, reason, "move it by hand, and change the guest's configuration");
+                r = block(plan, g, CAUSE_UNLISTED, reason,
+                          g->owner == GUEST_LIBVIRT && need_is_drive(n) && need_is_unshared(n)
+                                  ? "move it with `pvesm guest move`"
+                                  : "move it by hand, and change the guest's configuration");
         }
         return r;
 }

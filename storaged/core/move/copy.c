@@ -54,10 +54,11 @@ static int on_question(void *userdata, enum worker_question question, json_objec
         return call_lock_answer(&p->lock, p->core, p->storage, question, ret, err);
 }
 
-static json_object *stream_args(const Pass *p, const char *volid)
+static json_object *stream_args(const Job *j, const Pass *p, const char *volid)
 {
-        json_object *args = TEXTS("volume", strchr(volid, ':') + 1, "format", p->stream ? p->stream : "raw+size",
-                                  "snapshot", p->snapshot);
+        json_object *args =
+                TEXTS("volume", strchr(volid, ':') + 1, "format", p->stream ? p->stream : "raw+size", "snapshot",
+                      p->snapshot, "any-name", volume_is_lease_only(job_get_core(j), volid) ? "1" : NULL);
 
         args = move_with(args, "is-local", json_object_new_boolean(!p->needs_plain_stream));
         return move_with(args, "with_snapshots", json_object_new_boolean(p->with_snapshots));
@@ -67,7 +68,7 @@ static int pass_send(Job *j, void *data, struct storaged_error *err)
 {
         Pass *p = data;
         AUTO(closep) int fd = TAKE_FD(p->fds[0]);
-        AUTO_JSON *args = stream_args(p, p->from);
+        AUTO_JSON *args = stream_args(j, p, p->from);
         const StorageConfig *s = move_find_storage(j, p->from, err);
         /* The receiver knows how far the pass is, unless it leaves the stream to tar. */
         StorageCall call = { .op = "export",
@@ -379,7 +380,7 @@ static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_e
                      : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(d->from, ':')), err);
         if (r < 0)
                 return r;
-        p->args = move_with(stream_args(p, is_image ? d->temporary : file), "read-back",
+        p->args = move_with(stream_args(j, p, is_image ? d->temporary : file), "read-back",
                             json_object_new_boolean(!m->spec->skip_verify));
         p->args = move_with(p->args, "lock-source", json_object_new_boolean(true));
         move_reach(j, m, PHASE_COPY, d->share);

@@ -126,7 +126,26 @@ static int add_path(Job *j, const char *path, StrList *sources, struct storaged_
         if (r >= 0 && place.volid && volume_info(job_get_core(j), place.volid, &name, &ignored) >= 0 &&
             str_eq(json_get_string(name, "vtype"), "images"))
                 path = place.volid;
+        /* A logical volume that was named by hand stays active when its lease ends. */
+        else if (r >= 0 && place.volid && path_is_device(path) && access(path, F_OK) < 0)
+                r = move_do(j, VOLUME_ACTIVATE, place.volid, err) ?: move_do(j, VOLUME_DEACTIVATE, place.volid, err);
         return r < 0 ? r : move_check_memory(strlist_adds(sources, path), err);
+}
+
+/* An RBD image has no path, so it moves by its id, like a volume. */
+static int add_named_by_hand(Job *j, const char *volid, StrList *sources, struct storaged_error *err)
+{
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        int r = move_check_memory(places_collect(job_get_core(j), NULL, &places) ?: strlist_adds(&names, volid), err);
+
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { &places, &names, .with_ids = true }, &found, err);
+        if (r < 0)
+                return r;
+        return found.n > 0 && path_is_local(found.items[0].path) ? add_path(j, found.items[0].path, sources, err)
+                                                                 : move_check_memory(strlist_adds(sources, volid), err);
 }
 
 static int list_sources(Job *j, const MoveSpec *spec, StrList *ret, struct storaged_error *err)
@@ -138,6 +157,8 @@ static int list_sources(Job *j, const MoveSpec *spec, StrList *ret, struct stora
 
                 if (path_is_local(*source))
                         r = add_path(j, *source, ret, err);
+                else if (volume_is_lease_only(job_get_core(j), *source))
+                        r = add_named_by_hand(j, *source, ret, err);
                 else if (spec->vmid > 0 && str_skip(strchrnul(*source, ':'), ":import/"))
                         r = move_do(j, VOLUME_STAT, *source, err) ?: move_read_path(j, *source, &upload, err) ?: add_path(j, upload, ret, err);
                 else
@@ -222,7 +243,8 @@ int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged
 
         spec->volumes = (const char *const *) sources->items;
         VEC_EACH (source, sources)
-                if (r >= 0 && spec->vmid == 0 && path_is_local(*source))
+                if (r >= 0 && spec->vmid == 0 &&
+                    (path_is_local(*source) || volume_is_lease_only(job_get_core(j), *source)))
                         r = move_choose_vmid(j, &spec->vmid, err);
         return r;
 }
@@ -434,11 +456,10 @@ static int read_image(Job *j, const File *f, Source *s, struct storaged_error *e
         return r < 0 ? r : take_layers(f, layers, name, s, err);
 }
 
-/* A guest's disks share one number. */
-static uint32_t find_vmid(Core *c, const File *f)
+uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name)
 {
-        INVENTORY_EACH (g, &f->guests)
-                if (guest_find_need(g, f->name))
+        INVENTORY_EACH (g, guests)
+                if (guest_find_need(g, name))
                         GUEST_EACH_NEED (n, g)
                                 if (need_is_drive(n) && need_is_unshared(n) && vmid_of(c, n->volid) > 0)
                                         return vmid_of(c, n->volid);
@@ -460,7 +481,7 @@ int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error 
                         "warning: %s is only a backing file of guest %s, which keeps using it. The copy lacks what "
                         "that guest has written: to move its disk, use `pvesm guest move`",
                         path, f.above->id);
-        if (json_add_uint(name, "vmid", find_vmid(job_get_core(j), &f)) < 0)
+        if (json_add_uint(name, "vmid", move_find_vmid(job_get_core(j), &f.guests, path)) < 0)
                 return error_oom(err);
         volume_name_read(name, &ret->name);
         return move_set_text(&ret->volid, ret->use.disk.path ?: path, err);

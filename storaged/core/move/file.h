@@ -9,9 +9,12 @@
 
 /*
  * Replaces the request's volumes with `sources`, which it fills: a volume's path becomes its id, an appliance its
- * disks, and an upload its path if the request has a VMID. For files it chooses a VMID, if there is none.
+ * disks, and an upload its path if the request has a VMID. So does the id of a file or device that was named by hand.
+ * For files it chooses a VMID, if there is none.
  */
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err);
+/* That of the other disks of the guest that has this one, or 0. */
+uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name);
 /* The lowest number that neither a guest, a volume nor a permission has. */
 int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err);
 

@@ -19,12 +19,13 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
         GUEST_EACH_NEED (n, g) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 AUTO_JSON *info = NULL;
-                const char *name =
-                        n->volid && volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0 ? n->volid : n->path;
+                const bool has_id = n->volid && (!path_is_local(n->path) ||
+                                                 volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0);
+                const char *name = has_id ? n->volid : n->path;
 
-                if (!name || (info && volid_is_on(name, storage)) || strlist_has(ret, name))
+                if (!name || (has_id && volid_is_on(name, storage)) || strlist_has(ret, name))
                         continue;
-                if (is_disk(n) && !info && !path_is_local(name))
+                if (is_disk(n) && !has_id && !path_is_local(name))
                         return error_set(
                                 err, -EINVAL,
                                 "disk %s of guest %s is neither a volume nor a file: move it with `virsh blockcopy`",

@@ -242,6 +242,23 @@ static int read_link(Job *j, Source *s, struct storaged_error *err)
         return r < 0 ? r : 0;
 }
 
+static int read_name(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+
+        if (!volume_is_lease_only(job_get_core(j), volid))
+                return volume_info(job_get_core(j), volid, ret, err);
+        return storage && (*ret = TEXTS("storage", storage, "vtype", "images")) ? 0 : error_oom(err);
+}
+
+/* Without a guest it may be another application's image, whose writes we would not see. */
+static int complete_named_by_hand(Job *j, const Inventory *guests, Source *s, struct storaged_error *err)
+{
+        if (s->use.guest.owner == GUEST_NONE && !s->problem)
+                return move_set_text(&s->problem, "no guest has it: give it a volume's name with `rbd rename`", err);
+        return source_give_vmid(s, move_find_vmid(job_get_core(j), guests, s->volid), err);
+}
+
 int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory own = { 0 };
@@ -250,7 +267,7 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
 
         if (path_is_local(volid))
                 return move_file_read(j, volid, ret, err);
-        r = volume_info(job_get_core(j), volid, &name, err);
+        r = read_name(j, volid, &name, err);
         *ret = (Source) { .use.guest.owner = GUEST_NONE };
         volume_name_read(name, &ret->name);
         if (r >= 0)
@@ -267,6 +284,8 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
                 r = job_guests_for_moves(j, NULL, volid, &own, err);
         if (r >= 0 && ret->mark.state == MARK_NONE)
                 r = read_use(guests ?: &own, ret, err);
+        if (r >= 0 && volume_is_lease_only(job_get_core(j), volid))
+                r = complete_named_by_hand(j, guests ?: &own, ret, err);
         return r < 0 ? r : read_base(j, ret, err) ?: read_link(j, ret, err);
 }
 

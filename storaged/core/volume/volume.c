@@ -631,9 +631,12 @@ static int volume_check_name(VolumeJob *j, const StorageConfig *s, struct storag
                 return 0;
         if (!j->volname[0])
                 return error_set_param(err, -EINVAL, "volume", "no volume was given");
-        r = volume_op_has(j->op, OP_LEASED) ? volume_parse_leased(s, j->volname, &name, err)
-                                            : volname_parse(s->type->naming, j->volname, &name, err);
+        r = volume_op_has(j->op, OP_LEASED) || j->access.is_move
+                    ? volume_parse_leased(s, j->volname, &name, err)
+                    : volname_parse(s->type->naming, j->volname, &name, err);
         j->is_lease_only = r == VOLNAME_E_LEASE_ONLY;
+        if (j->is_lease_only && j->access.is_move && json_add_bool01(j->args, "any-name", true) < 0)
+                return error_oom(err);
         if (r < 0)
                 (void) snprintf(err->param, sizeof(err->param), "%s", "volume");
         j->is_disk = r >= 0 && !name.is_base && (name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));

@@ -7,6 +7,7 @@
 #include "host/args.h"
 #include "host/worker/calls.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 
 typedef struct Call {
         const CallTarget *target;
@@ -40,9 +41,12 @@ static inline void call_add_uint(StrBuf *b, const char *key, uint64_t value)
         jsonw_uint(b, value);
 }
 
-/* The argument "volume", parsed. */
+/* The argument "volume", parsed. With "any-name", it may be a disk that was named by hand. */
 static inline int call_volume(Call *c, struct storaged_volname *ret)
 {
+        if (json_get(c->args, "any-name") && c->ops->naming == STORAGED_NAMING_RBD &&
+            volname_parse_leased(c->ops->naming, json_get_string(c->args, "volume") ?: "", ret, NULL) >= 0)
+                return 0;
         return args_volume(c->args, c->ops->naming, ret, c->err);
 }
 

@@ -58,6 +58,8 @@ class Devices(SnapshotCase):
         self.refused(1, "pvesm activate ibm:web01", "n2")
         self.run_on(2, "virsh destroy web01 && test -b /dev/ibm/web01")
         self.run_on(1, "pvesm activate ibm:web01 && pvesm deactivate ibm:web01")
+        self.run_on(2, "echo ledger | dd of=/dev/ibm/web01 conv=fsync; lvchange -an ibm/web01; pvesm move ibm:web01 ibm --vmid 903 --format raw")
+        self.assertEqual(self.run_on(2, "virsh -q start web01 --paused; head -1 /dev/ibm/vm-903-disk-0"), "ledger")
 
     def test_qemu_must_be_able_to_open_the_target_of_a_move(self):
         """The lab's libvirt has dynamic_ownership = 0."""

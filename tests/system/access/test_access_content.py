@@ -47,6 +47,8 @@ class Content(AccessTest):
         ann.done(self.move(ann, BACKUP).data)
         bob = self.account("bob", "/storage/own PVEDatastoreAdmin", "/storage/other Upload")
         bob.done(self.move(bob, ISO).data)
+        for method in "GET", "POST":
+            self.assertIn("only root", self.refused(self.move(ann, "own:file/web01.qcow2", method), 403).message)
 
     def test_a_drain_takes_the_same(self):
         self.touch(ISO)

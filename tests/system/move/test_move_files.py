@@ -40,6 +40,13 @@ class Images(DaemonTest):
         self.has_copies("vm-100-disk-0.raw", "vm-102-disk-0.qcow2", "vm-103-disk-0.qcow2", "vm-104-disk-0.qcow2")
         self.assertEqual([os.path.exists(file) for file in files], [True, True, True, False])
 
+    def test_a_file_on_a_storage_moves_by_its_id_for_root(self):
+        self.d.add_dir("pool", content="images", shared=1)
+        shutil.copy(self.raw, self.d.get("/storage/pool")["path"])
+        self.assertIn("pvesm move", self.d.pvesm("resize", "pool:file/data.img", "1G", check=False).err)
+        self.d.pvesm("move", "pool:file/data.img", "st")
+        self.has_copies("vm-100-disk-0.raw")
+
     def test_the_disks_of_an_uploaded_appliance(self):
         for name in "a 1.vmdk", "a2.vmdk":
             self.convert(name, "-o", "subformat=streamOptimized")

@@ -8,7 +8,7 @@ import sys
 import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephTest, ceph
-from harness import main, wait_until
+from harness import BUILD, main, run, wait_until
 from libvirtd import has_libvirt
 from libvirtguest import WithLibvirt
 
@@ -35,6 +35,7 @@ class Rbd(WithLibvirt, CephTest):
         name = self.move(self.volid, "kube", delete=1).split(":")[1]
         self.python(f"rbd.RBD().rename(io('rbd'), '{name}', 'web01')")
         pathlib.Path(self.tmp, "web.xml").write_text(self.stored().replace(name, "web01"))
+        self.assertIn("no guest has it", self.d.pvesm("move", "kube:web01", "one", check=False).err)
         self.virsh("define", self.tmp + "/web.xml")
         self.virsh("start", "web")
         self.guest.writes()
@@ -45,6 +46,18 @@ class Rbd(WithLibvirt, CephTest):
         self.assertNotEqual(self.d.pvesm("deactivate", "kube:web01", check=False).rc, 0)
         self.virsh("destroy", "web")
         self.assertFalse(self.is_leased("kube:web01"))
+        listing = run("script", "-qec", f"{BUILD}/pvesm --root {self.root} list kube", "/dev/null").out
+        self.assertIn("kube:web01  vda of guest web on node n1", listing)
+
+        self.d.pvesm("move", "kube:web01", "one")
+        self.assertEqual(self.sources(self.stored()), self.expected(self.d.volids("one")))
+        self.virsh("define", self.tmp + "/web.xml")
+        self.assertRaisesRegex(AssertionError, "is outdated", self.virsh, "start", "web")
+        self.d.pvesm("unmark", "kube:web01")
+        self.virsh("start", "web")
+        self.assertIn("the old volume is deleted", self.d.pvesm("guest", "move", "web", "two", "--delete", "1").out)
+        self.domain_runs_on(*self.d.volids("two"))
+        self.power_off(*self.d.volids("two"))
 
     def test_a_running_guest_is_enlarged_snapshotted_and_exported(self):
         self.add_rbd()
