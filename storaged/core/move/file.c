@@ -6,6 +6,7 @@
 #include "core/move/file.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "access/access.h"
 #include "base/macro.h"
@@ -21,8 +22,13 @@
 
 #define TOOL_TIMEOUT_S 600
 #define TAR_BLOCK 512
+#define DIGEST_TIMEOUT_S (24 * 3600)
+#define SMALLEST_DISK (64u << 10)
+#define DISK_SUFFIXES ".vmdk", ".qcow2", ".vhd", ".vhdx", ".vdi", ".raw", ".img", ".gz"
+#define OTHER_SUFFIXES ".ovf", ".mf", ".cert", ".nvram", ".iso", ".xml", ".json", ".txt", ".pdf", ".png"
 #define FIRST_VMID 100
 #define CHECK_FOUND_LEAKS 3 /* exit statuses of `qemu-img check` */
+#define CHECK_FOUND_ERRORS 2
 #define CHECK_UNSUPPORTED 63
 
 typedef struct File {
@@ -46,7 +52,7 @@ static void file_deinit(File *f)
 
 static bool has_any_suffix(const char *name, const char *const *suffixes)
 {
-        while (*suffixes && !str_ends_with(name, *suffixes))
+        while (*suffixes && strcasecmp(name + strlen(name) - MIN(strlen(name), strlen(*suffixes)), *suffixes) != 0)
                 suffixes++;
         return *suffixes;
 }
@@ -61,6 +67,11 @@ static int run_tool(Job *j, const char *const *argv, const char *name, ProcResul
 }
 
 /* --- appliances */
+
+static int fail_without_disk(const char *name, struct storaged_error *err)
+{
+        return error_set(err, -ENOENT, "can't read a disk inside %s: unpack it with `tar -xf`", name);
+}
 
 /* Appends its disks to `names`, and finds f->name among them. */
 static int read_archive(Job *j, File *f, StrList *names, struct storaged_error *err)
@@ -77,9 +88,12 @@ static int read_archive(Job *j, File *f, StrList *names, struct storaged_error *
                 int end = 0;
 
                 if (sscanf(line, "block %" SCNu64 ": -%*s %*s %" SCNu64 " %*s %*s %n", &block, &size, &end) != 2 ||
-                    end == 0 || str_skip(volid_get_file_name(line + end), "._") ||
-                    !HAS_SUFFIX(line, ".vmdk", ".qcow2", ".vhdx", ".vdi", ".raw", ".img", ".gz"))
+                    end == 0 || str_skip(volid_get_file_name(line + end), "._") || HAS_SUFFIX(line, OTHER_SUFFIXES))
                         continue;
+                if (!HAS_SUFFIX(line, DISK_SUFFIXES)) { /* it may be a disk in chunks */
+                        r = size < SMALLEST_DISK ? 0 : fail_without_disk(f->path, err);
+                        continue;
+                }
                 r = move_check_memory(str_printf(&name, "%s/%s", f->path, line + end) ?: strlist_adds(names, name),
                                       err);
                 if (str_eq(name, f->name)) {
@@ -90,9 +104,38 @@ static int read_archive(Job *j, File *f, StrList *names, struct storaged_error *
         return r;
 }
 
-static int fail_without_disk(const char *name, struct storaged_error *err)
+/* A line is "SHA256(NAME)= HEX". People edit the description, so only the disks are compared. */
+static int check_digest(Job *j, const char *path, const char *line, struct storaged_error *err)
 {
-        return error_set(err, -ENOENT, "can't read a disk inside %s: unpack it with `tar -xf`", name);
+        AUTO(proc_result_deinit) ProcResult sum = PROC_RESULT_INIT;
+        char bits[4], name[256], hex[129], command[32];
+        int r;
+
+        if (sscanf(line, "SHA%3[0-9] (%255[^=]= %128s", bits, name, hex) != 3 || !strchr(name, ')'))
+                return 0;
+        *strrchr(name, ')') = '\0';
+        if (!HAS_SUFFIX(name, DISK_SUFFIXES))
+                return 0;
+        job_log(j, "comparing %s with the manifest", name);
+        (void) snprintf(command, sizeof(command), "--to-command=sha%ssum", bits);
+        r = job_run(j, (const char *[]) { "tar", "-xf", path, command, "--no-anchored", "--", name, NULL },
+                    DIGEST_TIMEOUT_S, &sum, err);
+        if (r < 0 || (sum.status == 0 && strcasestr(sum.out ?: "", hex)))
+                return r;
+        return error_set(err, -EBADMSG, "%s in %s does not match the manifest: download it again", name, path);
+}
+
+static int check_manifest(Job *j, const char *path, struct storaged_error *err)
+{
+        AUTO(proc_result_deinit) ProcResult manifest = PROC_RESULT_INIT; /* it is optional */
+        int r = job_run(
+                j,
+                (const char *[]) { "tar", "-xOf", path, "--exclude=._*", "--wildcards", "--ignore-case", "*.mf", NULL },
+                TOOL_TIMEOUT_S, &manifest, err);
+
+        for (char *rest = manifest.out; r >= 0 && rest;)
+                r = check_digest(j, path, strsep(&rest, "\n"), err);
+        return r;
 }
 
 static int locate(Job *j, File *f, struct storaged_error *err)
@@ -120,6 +163,8 @@ static int add_path(Job *j, const char *path, StrList *sources, struct storaged_
 
         if (str_ends_with(path, ".ova")) {
                 r = read_archive(j, &(File) { .path = (char *) path }, sources, err);
+                if (r >= 0 && job_get_upid(j))
+                        r = check_manifest(j, path, err);
                 return r < 0 || sources->n > n_before ? r : fail_without_disk(path, err);
         }
         r = job_guest_locate(j, path, &place, err) ?: job_guest_choose_volume(j, &place, err);
@@ -397,8 +442,26 @@ static int check_foreign(Job *j, const File *f, const char *qemu_name, struct st
                     err);
         if (r < 0 || check.status == 0 || check.status == CHECK_FOUND_LEAKS || check.status == CHECK_UNSUPPORTED)
                 return r;
-        return error_set(err, -EINVAL, "can't read %s: %s", f->name,
-                         check.last_error[0] ? check.last_error : "`qemu-img check` finds errors");
+        if (check.status == CHECK_FOUND_ERRORS)
+                return error_set(err, -EINVAL, "can't read %s: %s", f->name,
+                                 "it has errors: if its host has crashed, run `qemu-img check -r all` on it");
+        return error_set(err, -EINVAL, "can't read %s: %s", f->name, check.last_error);
+}
+
+/* QEMU takes whatever it does not recognize for raw. */
+static int check_raw(const File *f, struct storaged_error *err)
+{
+        const char *format = json_get_string(f->found, "resembles") ?: HAS_SUFFIX(f->name, ".vhd") ? "vpc" : NULL;
+        const bool is_said = HAS_SUFFIX(f->name, ".raw", "-flat.vmdk");
+
+        if (format)
+                return error_set(err, -EINVAL,
+                                 "%s seems to be in format %s: make a qcow2 file of it with `qemu-img convert -f %s`",
+                                 f->name, format, format);
+        if (!is_said && (HAS_SUFFIX(f->name, ".qcow2", ".vmdk", ".vhdx", ".vdi") ||
+                         (f->size ?: json_get_uint(f->found, "file-size", 0)) % 512 != 0))
+                return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
+        return 0;
 }
 
 /* `layers`: what `qemu-img info` says of it and its backing files. */
@@ -430,11 +493,9 @@ static int take_layers(const File *f, json_object *layers, const char *qemu_name
             json_add_uint(f->found, "size", json_get_uint(top, "virtual-size", 0)) < 0)
                 return error_oom(err);
         volume_stat_read(f->found, &s->stat);
-        if (s->stat.size == 0 ||
-            (!s->use.has_disk && str_eq(s->stat.format, "raw") && !str_ends_with(f->name, "-flat.vmdk") &&
-             HAS_SUFFIX(f->name, ".qcow2", ".vmdk", ".vhdx", ".vdi")))
+        if (s->stat.size == 0)
                 return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
-        return 0;
+        return !s->use.has_disk && str_eq(s->stat.format, "raw") ? check_raw(f, err) : 0;
 }
 
 static int read_image(Job *j, const File *f, Source *s, struct storaged_error *err)

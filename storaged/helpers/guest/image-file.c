@@ -57,6 +57,22 @@ static bool is_archive(Window *w)
         return str_skip(head + TAR_MAGIC, "ustar");
 }
 
+static const char *find_magic(Window *w)
+{
+        static const char *const formats[][2] = { { "QFI\xfb", "qcow2" },
+                                                  { "KDMV", "vmdk" },
+                                                  { "vhdxfile", "vhdx" },
+                                                  { "conectix", "vpc" },
+                                                  { "<<< ", "vdi" } };
+        char head[16] = "";
+
+        (void) read_window(w, head, sizeof(head) - 1, 0);
+        for (size_t i = 0; i < ELEMENTSOF(formats); i++)
+                if (str_skip(head, formats[i][0]))
+                        return formats[i][1];
+        return NULL;
+}
+
 /* `qemu-img check` does not notice this, and QEMU reads zeroes instead of the missing blocks. */
 static bool is_truncated_vdi(Window *w, uint64_t file_size)
 {
@@ -163,6 +179,7 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
             json_add_bool01(*ret, "device", S_ISBLK(file.st.st_mode)) < 0 ||
             json_add_bool01(*ret, "truncated", is_truncated_vdi(&window, (uint64_t) file.st.st_size)) < 0 ||
             json_add_bool01(*ret, "archive", is_archive(&window)) < 0 ||
+            json_add_string(*ret, "resembles", find_magic(&window)) < 0 ||
             json_add_bool01(*ret, "network", is_on_network(fd)) < 0 ||
             json_add_bool01(*ret, "mounted", is_held_by_kernel(&file)) < 0)
                 return r < 0 ? r : -ENOMEM;

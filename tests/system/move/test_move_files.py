@@ -51,8 +51,16 @@ class Images(DaemonTest):
         for name in "a 1.vmdk", "a2.vmdk":
             self.convert(name, "-o", "subformat=streamOptimized")
         pathlib.Path(self.tmp, "a.ovf").write_text("<Envelope/>")
-        run("tar", "--format=pax", "-cf", self.d.path("st:import/a.ova"), "-C", self.tmp, "a.ovf", "a 1.vmdk", "a2.vmdk")
-        self.d.pvesm("move", "st:import/a.ova", "st", "--vmid", "200")
+
+        def move(second, digest):
+            shutil.copy(self.tmp + "/a2.vmdk", f"{self.tmp}/{second}")
+            pathlib.Path(self.tmp, "a.mf").write_text(f"SHA256(a.ovf)= 00\r\nSHA256 (a 1.vmdk) = {digest}\r\n")
+            run("tar", "--format=pax", "-cf", self.d.path("st:import/a.ova"), "-C", self.tmp, "a.ovf", "a.mf", "a 1.vmdk", second)
+            return self.d.pvesm("move", "st:import/a.ova", "st", "--vmid", "200", check=False).err
+        digest = run("sha256sum", self.tmp + "/a 1.vmdk").out.split()[0]
+        self.assertIn("does not match the manifest", move("A2.VMDK", digest[::-1]))
+        self.assertIn("tar -xf", move("a2.vmdk.000000000", digest))
+        move("A2.VMDK", digest)
         self.has_copies("vm-200-disk-0.qcow2", "vm-200-disk-1.qcow2")
 
     def test_bad_input_changes_nothing(self):
@@ -61,9 +69,12 @@ class Images(DaemonTest):
         run("qemu-img", "snapshot", "-c", "monday", old := self.convert("old.qcow2"))
         run("tar", "-czf", packed := self.tmp + "/packed.ova", "-C", self.tmp, "old.qcow2")
         os.truncate(vdi := self.convert("cut.vdi"), 600 << 10)
+        run("qemu-img", "convert", "-O", "vpc", "-o", "subformat=fixed", self.raw, vhd := self.tmp + "/fixed.vhd")
+        pathlib.Path(page := self.tmp + "/jammy.img").write_text("404 Not Found")
         with open(self.raw, "r+b"):
             for file, text in ((cut, "can't read"), (overlay, "refers to other files"), (old, "--drop-snapshots"), (packed, "tar -xf"),
                                (self.tmp, "neither a file"), (self.tmp + "/none", "No such file"), (self.raw, "open for writing"), (vdi, "truncated"),
+                               (vhd, "-f vpc"), (page, "not a disk image"), (shutil.copy(old, self.tmp + "/q.raw"), "-f qcow2"),
                                *((shutil.copy(packed, f"{self.tmp}/{name}"), "not a disk image") for name in ("a.box", "a.qcow2"))):
                 with self.subTest(file):
                     self.assertIn(text, self.d.pvesm("move", file, "st", check=False).err)
