@@ -90,6 +90,17 @@ class Export(WithLibvirt, DaemonTest):
         self.assertEqual(os.listdir(self.backup), [])
         self.guest.writes()
 
+    def test_a_guest_with_an_io_thread_survives(self):
+        xml = pathlib.Path(self.tmp, "web.xml")
+        plain = xml.read_text().replace("<devices>", "<iothreads>1</iothreads><devices>")
+        scsi = "<controller type='scsi' model='virtio-scsi'><driver iothread='1'/></controller></devices>"
+        for n, text in enumerate((plain.replace(" cache=", " iothread='1' cache="), plain.replace("'vdb'", "'sdb'").replace("</devices>", scsi))):
+            self.virsh("destroy", "web")
+            xml.write_text(text)
+            self.virsh("create", xml, "--paused")
+            self.assertRegex(self.refusal(self.backup + str(n)), "^$|has an I/O thread")
+            self.virsh("qemu-monitor-command", "web", "--hmp", "info status")
+
     def test_a_failure_leaves_no_backup_behind(self):
         with tmpfs(self.backup, "256k"):
             self.assertIn("No space left", self.refusal(self.backup))

@@ -341,3 +341,27 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
         return domain_store(connection, doc, err);
 }
+
+static bool has_io_thread(const xmlNode *disk)
+{
+        const xmlNode *device = disk;
+
+        for (xmlNode *c = xml_child(disk->parent, "controller"); c; c = xml_next(c->next, "controller"))
+                if (str_eq(xml_get(c, "type"), xml_get(xml_child(disk, "target"), "bus")) &&
+                    str_eq(xml_get(c, "index"), xml_get(xml_child(disk, "address"), "controller")))
+                        device = c;
+        return xml_get(xml_child(device, "driver"), "iothread");
+}
+
+/* Before 9.0 it closes the client in the disk's thread, and the fix for CVE-2024-7409 asserts that it does not. */
+int domain_check_nbd(virConnect *connection, const xmlNode *disk, struct storaged_error *err)
+{
+        unsigned long version = 0;
+
+        if (!disk || !has_io_thread(disk) || (virConnectGetVersion(connection, &version) >= 0 && version >= 9000000))
+                return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         "disk %s has an I/O thread, with which QEMU before 9.0 crashes when it is copied over NBD: "
+                         "upgrade QEMU, or restart the guest without iothread",
+                         xml_get(xml_child(disk, "target"), "dev"));
+}

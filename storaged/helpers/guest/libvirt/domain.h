@@ -36,3 +36,5 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
 int domain_switch(virDomain *domain, json_object *places, json_object *pairs, struct storaged_error *err);
 /* Defines a domain, or replaces its definition. */
 int domain_store(virConnect *connection, xmlDoc *doc, struct storaged_error *err);
+/* Fails if this QEMU would crash when a client of its NBD server for that disk leaves. */
+int domain_check_nbd(virConnect *connection, const xmlNode *disk, struct storaged_error *err);

@@ -93,6 +93,8 @@ static int add_disk(const Export *x, xmlNode *disk)
                 return error_set(x->err, -EOPNOTSUPP,
                                  "its disk %s is encrypted, shared or passed through: back it up from inside the guest",
                                  target);
+        if (domain_check_nbd(virDomainGetConnect(x->domain), disk, x->err) < 0)
+                return x->err->code;
         return disk_xml_set_source(NULL, disk, copy, x->err) ?: add_file(x, strrchr(path, '/') + 1, "", 0);
 }
 
