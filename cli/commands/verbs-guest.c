@@ -36,6 +36,24 @@ static void show_guests(Cli *c, json_object *data)
         output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
 }
 
+/* Adds the guests of offline nodes. A failure is not reported: the list itself is complete. */
+static int run_guest_list(Cli *c)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answer_deinit) Answer guests = ANSWER_INIT, stranded = ANSWER_INIT;
+        int r = cli_call_verb(c, &guests) ?: cli_show(c, guests.data);
+
+        if (r != 0 || !c->client || c->format != OUTPUT_TEXT)
+                return r;
+        (void) fflush(stdout);
+        (void) client_call(c->client, &(Request) { .method = "GET", .path = "/cluster/guests/stranded" }, &stranded,
+                           &err);
+        JSON_EACH (row, stranded.data)
+                (void) fprintf(stderr, "guest %s is on the offline node %s: `pvesm guest recover` starts it here\n",
+                               json_get_string(row, "id"), json_get_string(row, "node"));
+        return 0;
+}
+
 static void show_paused(Cli *c, json_object *data)
 {
         static const Column columns[] = {
@@ -221,6 +239,7 @@ const Verb guest_verbs[] = {
           .method = "GET",
           .path = NODE "/guests",
           .show = show_guests,
+          .run = run_guest_list,
           .empty = "The node has no guests." },
         { .name = "guest start",
           .text = "Start a libvirt guest.",

@@ -35,6 +35,7 @@
 #include "core/guest/export.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/published-domain.h"
+#include "core/guest/superseded.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/can-fence.h"
 #include "core/ha/failover/disks.h"
@@ -150,6 +151,7 @@ static const Duty *const duties[] = {
         &running_records_duty,  /* core/nodes/running.c */
         &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,
+        &superseded_duty,
         &export_duty,          /* core/guest/definitions.c */
         &publish_running_duty, /* core/guest/publish-running.c */
         &follow_duty,          /* core/guest/follow.c */

@@ -7,6 +7,7 @@
 #include "core/guest/newest.h"
 #include "core/guest/portable.h"
 #include "core/guest/published-domain.h"
+#include "core/guest/superseded.h"
 #include "core/guest/volumes.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
@@ -144,7 +145,7 @@ static int define(Job *j, const Guest *g, json_object *record, struct storaged_e
 
         if (r < 0)
                 return r;
-        r = take_disks(j, g, json_get(record, "firmware"), err);
+        r = take_disks(j, g, json_get(record, "firmware"), err) ?: job_superseded_note(j, g, err);
         job_undo(j);
         /* This node may have published the guest as its own meanwhile, without its history. */
         if (job_record_write(j, RECORD_DOMAIN, g->uuid, record, NULL, &why) < 0)
@@ -180,7 +181,6 @@ int job_stranded_start(Job *j, const char *name, struct storaged_error *err)
         r = define(j, g, record, err);
         if (r < 0)
                 return r;
-        job_log(j, "when node %s is back, run `virsh undefine %s` there", g->node, g->name);
         r = job_domain_do(j, g->name, DOMAIN_START, err);
         /* Afterwards, because the hook refuses a guest with autostart until its turn has come. */
         return r < 0 || !json_get(record, "autostart") ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_ON, err);

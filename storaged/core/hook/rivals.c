@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/guest/definitions.h"
+#include "core/guest/superseded.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
 #include "core/move/move.h"
@@ -309,7 +310,7 @@ int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_e
         if (!has_shareable(g))
                 (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
         (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
-        r = check_disks(j, &s, err);
+        r = job_superseded_check(j, g, err) ?: check_disks(j, &s, err);
         GUEST_EACH_NEED (ours, g)
                 if (r >= 0 && may_conflict(g, ours))
                         r = check_running(j, &s, ours, err);

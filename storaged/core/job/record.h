@@ -33,6 +33,7 @@ enum record_kind {
         RECORD_EXPORT,
         RECORD_DEFINITIONS,
         RECORD_DOMAIN,
+        RECORD_SUPERSEDED,
         RECORD_RUNNING,
         RECORD_SNAPSHOT,
         RECORD_REMOVAL,

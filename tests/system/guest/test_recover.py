@@ -39,10 +39,18 @@ class Recover(LibvirtCase):
         self.n1.lose_power()
         seed.unlink()
         self.wait(lambda: self.n2.d.pvesm("activate", self.volid, "--force", check=False).rc == 0, "n1 counts as gone")
+        self.assertIn("guest web is on the offline node n1", self.n2.d.pvesm("guest", "list").err)
         self.n2.d.pvesm("guest", "recover", "web")
         self.assertTrue(self.n2.runs("web"))
         self.assertIn(b"boot entry", variables(self.n2).read_bytes())
         self.assertRegex(self.n2.virsh("dominfo", "web").out, "Autostart: +enable")
+
+        self.n2.virsh("destroy", "web")
+        seed.write_bytes(bytes(1 << 20))
+        self.n1.power_on()
+        self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
+        self.assertFalse(self.n1.runs("web"))
+        self.assertEqual(published()["node"], "n2")
 
     def test_a_missing_lease_does_not_prove_that_its_node_is_off(self):
         self.n2.d.stop()

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The definition that a node still has of a guest that was recovered elsewhere. It lacks what has changed since, so the
+ * node must not start it. One that was stored after the recovery is meant.
+ */
+#include "core/job/duty.h"
+#include "wire/guest.h"
+
+/* On the node that has taken the guest from g->node. */
+int job_superseded_note(Job *j, const Guest *g, struct storaged_error *err);
+/* -ESTALE if this node's definition is such a one. */
+int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
+/* Undefines them, and keeps a copy. */
+extern const Duty superseded_duty;
