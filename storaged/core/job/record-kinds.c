@@ -95,6 +95,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                      .path = "unleased-guests.json",
                                      .flags = RECORD_DISPOSABLE },
         [RECORD_OLD_FILE] = { .place = RECORD_ON_NODE, .path = "old-files/*.json", .flags = RECORD_DISPOSABLE },
+        [RECORD_OLD_SHARED_FILE] = { .path = OURS "old-files/*.json", .flags = RECORD_DISPOSABLE },
         [RECORD_MIGRATION] = { .place = RECORD_ON_NODE,
                                .path = "migrations/*.json",
                                .flags = RECORD_NEWLINE,

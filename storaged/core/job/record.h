@@ -28,6 +28,7 @@ enum record_kind {
         RECORD_HOOK_EVENT,
         RECORD_UNLEASED_GUESTS,
         RECORD_OLD_FILE,
+        RECORD_OLD_SHARED_FILE,
         RECORD_MIGRATION,
         RECORD_AUTOSTART,
         RECORD_EXPORT,

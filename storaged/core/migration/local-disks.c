@@ -306,7 +306,7 @@ void job_local_disks_free(Job *j, const Migration *m)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (path_is_local(volid)) {
-                        old_file_note(j, volid, &(Guest) { .name = m->name }, m->target);
+                        old_file_note(j, &(Need) { .path = d->from }, m->name, m->target);
                         job_log(j, "the outdated file %s is kept", volid);
                         continue;
                 }

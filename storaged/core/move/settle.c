@@ -200,7 +200,8 @@ static void leave_file(Job *j, const MoveDisk *d)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (d->source.use.guest.owner == GUEST_LIBVIRT && d->source.use.guest.name)
-                old_file_note(j, d->from, &d->source.use.guest, d->to);
+                old_file_note(j, &(Need) { .volid = d->source.use.disk.volid, .path = d->from },
+                              d->source.use.guest.name, d->to);
         if (d->source.use.disk.volid)
                 (void) move_do(j, VOLUME_DEACTIVATE, d->source.use.disk.volid, &ignored);
 }

@@ -79,6 +79,12 @@ class LocalDisks(Migrating):
             os.unlink(file)
         self.assert_has(self.n2, 1, 5)
 
+    def test_no_node_starts_on_a_shared_file_that_the_guest_has_left(self):
+        run("truncate", "-s", "4M", file := self.tmp + "/pool/old.img")
+        self.add_guest("old", devices=DISK.format("raw", file, "b"))
+        self.n1.d.pvesm("guest", "move", "old", "pool")
+        self.assertIn("is outdated", self.virsh(self.n2, "create", self.tmp + "/old.xml", check=False).err)
+
     def test_a_copy_does_not_become_the_disk_of_another_guest(self):
         xml = Path(self.tmp, "web.xml")
         xml.write_text(xml.read_text().replace(">web<", ">old<").replace(self.n1.root, self.n2.root).replace("/pool/", "/gone/"))
