@@ -139,6 +139,18 @@ static int back_up(Job *j, Export *x, struct storaged_error *err)
         return x->reason.code < 0 ? error_set(err, x->reason.code, "%s", x->reason.text) : r;
 }
 
+static void warn_of_other_drives(Job *j, const Export *x)
+{
+        GUEST_EACH_NEED (n, x->guest) {
+                bool is_exported = false;
+
+                JSON_EACH (disk, json_get(x->files, "disks"))
+                        is_exported |= n->is_attached && str_eq(json_object_get_string(disk), n->slot);
+                if (need_is_drive(n) && !n->is_cdrom && !is_exported)
+                        job_log(j, "warning: %s is not in the export: %s", n->slot, n->volid ?: n->path);
+        }
+}
+
 int job_guest_export(Job *j, const Guest *g, const char *directory, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -156,6 +168,7 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         r = job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err) ?: ask(j, &x, "export-prepare", &x.files, err);
         if (r < 0)
                 return r;
+        warn_of_other_drives(j, &x);
         r = back_up(j, &x, err) ?: ask(j, &x, "export-commit", NULL, err);
         job_undo(j);
         if (r < 0)

@@ -31,7 +31,7 @@ class Export(WithLibvirt, DaemonTest):
 
     def test_it_boots_without_storaged(self):
         confirmed = self.guest.confirmed()
-        self.d.pvesm("guest", "export", "web", self.backup)
+        self.assertIn("fda is not in the export", self.d.pvesm("guest", "export", "web", self.backup).out)
         names = sorted(os.listdir(self.backup))
         self.assertRegex(" ".join(names), r"^domain.xml vda-(\d{8}-\d{6}).qcow2 vdb-\1.qcow2$")
         self.assertIn("not empty", self.refusal(self.backup))
@@ -66,6 +66,16 @@ class Export(WithLibvirt, DaemonTest):
         shutil.rmtree(self.backup)
         self.virsh("start", "web", "--paused")
         self.assertEqual(variables().read_bytes(), data)
+
+    def test_a_restored_guest_has_its_read_only_disk(self):
+        self.virsh("destroy", "web")
+        run("truncate", "-s", "1M", seed := self.tmp + "/seed.img")
+        self.virsh("attach-disk", "web", seed, "vdc", "--mode", "readonly", "--config")
+        self.virsh("start", "web", "--paused")
+        self.d.pvesm("guest", "export", "web", self.backup)
+        self.virsh("destroy", "web")
+        os.unlink(seed)
+        self.virsh("create", self.backup + "/domain.xml", "--paused")
 
     def test_one_large_write_does_not_fill_the_scratch(self):
         self.virsh("destroy", "web")

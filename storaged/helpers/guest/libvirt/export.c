@@ -14,6 +14,7 @@
 #include "base/vec.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/disk-xml.h"
+#include "helpers/guest/libvirt/grant.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -98,6 +99,12 @@ static int add_disk(const Export *x, xmlNode *disk)
         return disk_xml_set_source(NULL, disk, copy, x->err) ?: add_file(x, strrchr(path, '/') + 1, "", 0);
 }
 
+static bool is_exported(const xmlNode *disk)
+{
+        return xml_child(disk, "source") && (!xml_child(disk, "readonly") || (str_eq(xml_get(disk, "device"), "disk") &&
+                                                                              !xml_child(disk, "shareable")));
+}
+
 static int op_discard(const Export *x)
 {
         AUTO(closep) int dir = open(x->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -124,7 +131,7 @@ static int op_prepare(const Export *x)
         *x->ret = TEXTS("stamp", x->stamp);
         r = domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err);
         DISK_EACH (disk, doc)
-                if (r >= 0 && xml_child(disk, "source") && !xml_child(disk, "readonly"))
+                if (r >= 0 && is_exported(disk))
                         r = add_disk(x, disk);
                 else if (r >= 0 && str_eq(xml_get(disk, "device"), "cdrom") &&
                          xml_get(xml_child(disk, "source"), "file"))
@@ -146,12 +153,25 @@ static bool publish(int dir, const char *partial)
                (fsync(dir) == 0 || errno == EINVAL);
 }
 
+/* A backup is worth having even where QEMU can't open it. */
+static void grant_file(const Export *x, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *path = NULL, *disk = strndup(name, strcspn(name, "-"));
+        AUTO_JSON *args = str_printf(&path, "%s/%s", x->directory, name) < 0 ? NULL : TEXTS("path", path, "disk", disk);
+
+        (void) grant_disk(x->domain, x->root, args, &ignored);
+}
+
 static int op_commit(const Export *x)
 {
         AUTO(closep) int dir = open(x->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         bool is_done = dir >= 0 && fs_list_dir(x->directory, &names) >= 0;
 
+        VEC_EACH (name, &names)
+                if (str_ends_with(*name, ".qcow2" PARTIAL) || str_skip(*name, NVRAM_EXPORTED))
+                        grant_file(x, *name);
         VEC_EACH (name, &names)
                 if (is_done && str_ends_with(*name, PARTIAL) && !str_skip(*name, DEFINITION))
                         is_done = publish(dir, *name);
