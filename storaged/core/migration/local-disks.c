@@ -42,6 +42,8 @@ static const char *choose_storage(const Core *c, const char *target)
 
 static const char *find_flaw(const Need *n, const Source *s, const char *storage)
 {
+        if (s->problem)
+                return s->problem;
         if (s->snapshots.n > 0)
                 return "its snapshots can't go along: delete them first";
         if (path_is_device(n->path ?: "") &&
@@ -58,7 +60,7 @@ static int add_disk(Job *j, const Need *n, const char *from, const char *target,
         AUTO(source_deinit) Source s = { 0 };
         const char *storage;
         LocalDisk *d;
-        int r = source_read(j, &(Inventory) { 0 }, from, &s, err);
+        int r = source_read(j, NULL, from, &s, err);
 
         if (r >= 0 && s.name.vmid == 0)
                 r = move_choose_vmid(j, &s.name.vmid, err);

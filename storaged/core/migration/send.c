@@ -115,7 +115,8 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
                 return error_oom(err);
         job_reach(j, "copy");
         VEC_EACH (d, &s->m->disks)
-                job_log(j, "copying '%s', encrypted", d->from);
+                job_log(j, "copying '%s', encrypted: up to %" PRIu64 " MiB, as preallocated clusters are sent, too",
+                        d->from, d->size >> 20);
         job_log(j, "copying its memory to %s, %s", spec.address, is_secure ? "encrypted" : "not encrypted");
         return ask_libvirt(j, s, "migrate-begin", args, NULL, err);
 }

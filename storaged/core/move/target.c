@@ -10,6 +10,7 @@
 #include "base/fault.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
+#include "core/guest/definitions.h"
 #include "core/move/name.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
@@ -104,6 +105,20 @@ static int list_awaited(Job *j, const Move *m, const MoveDisk *d, StrList *volid
         return r;
 }
 
+/* A guest whose disk was freed still has its name. libvirt's guests have no numbers that would keep them apart. */
+static int list_claimed(Job *j, const MoveDisk *d, StrList *volids, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = d->source.use.guest.vmid > 0 ? 0 : job_add_recorded_domains(j, &guests, err);
+
+        INVENTORY_EACH (g, &guests)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && volid_is_on(n->volid, d->plan.storage) &&
+                            !str_eq(g->uuid, d->source.use.guest.uuid))
+                                r = move_check_memory(strlist_adds(volids, n->volid), err);
+        return r;
+}
+
 static int rename_to(Job *j, const MoveDisk *d, const char *volid, const char *new_volid, struct storaged_error *err)
 {
         return move_call(j, VOLUME_RENAME, volid, with_vmid(TEXTS("name", volid_get_file_name(new_volid)), d), NULL,
@@ -119,7 +134,7 @@ static int try_rename(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         int r = list_awaited(j, m, d, &awaited, err);
 
         if (r >= 0)
-                r = list_siblings(j, d, storage, &taken, err);
+                r = list_siblings(j, d, storage, &taken, err) ?: list_claimed(j, d, &taken, err);
         if (r >= 0)
                 r = describe_name(j, d, &spec, err);
         if (r < 0)
@@ -173,7 +188,10 @@ int target_adopt(Job *j, Move *m, MoveDisk *d, const char *volid, struct storage
 
 static json_object *with_size(json_object *args, const MoveDisk *d)
 {
-        const uint64_t size = (d->plan.size + 1023) / 1024 * 1024;
+        /* libvirt hides the added part only of a raw volume. */
+        const uint64_t unit =
+                d->plan.method == METHOD_MIRROR && d->source.use.guest.owner == GUEST_LIBVIRT ? 512 : 1024;
+        const uint64_t size = (d->plan.size + unit - 1) / unit * unit;
 
         return move_with(args, "size",
                          json_object_new_uint64(str_eq(d->plan.format, "raw") ? image_round_raw(size) : size));

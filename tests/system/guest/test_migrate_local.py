@@ -93,6 +93,8 @@ class LocalDisks(Migrating):
         self.assertIn("guest old still has the missing disk", self.migrate("n2", "--with-local-disks"))
         self.assert_runs_on(self.n1)
         self.assertEqual(self.volumes(self.n2), [])
+        self.add_guest("rescue", devices=DISK.format("raw", self.n1.d.path(self.local[0]), "b"))
+        self.assertIn("remove it from one of them", self.migrate("n2", "--with-local-disks"))
 
     def test_the_target_fails_and_then_the_source(self):
         n1, n2 = self.nodes

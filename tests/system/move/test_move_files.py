@@ -100,7 +100,7 @@ class Guests(WithLibvirt, DaemonTest):
                        .replace(self.d.path(second), self.empty))
         pathlib.Path(self.base).write_bytes(self.data)
         run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.base, self.top)
-        run("qemu-img", "create", "-f", "qcow2", "-o", "preallocation=metadata", self.empty, "256M")
+        run("qemu-img", "create", "-f", "qcow2", "-o", "preallocation=metadata", self.empty, str((256 << 20) + 512))
         self.virsh("define", xml)
         self.new = "two:101/vm-101-disk-0.qcow2", "two:101/vm-101-disk-1.qcow2"  # storage one has volumes of 100
 
@@ -161,6 +161,15 @@ class Guests(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.d.pvesm("resize", volid, "+1")
         self.assertEqual(added(volid), 3 * 4096)
+
+    def test_a_copy_does_not_become_the_disk_of_another_guest(self):
+        freed = self.d.alloc("two", 100, format="raw")
+        self.boot(self.volid)
+        old = self.stored().replace(">web<", ">old<").replace("-1111-", "-2222-").replace(self.d.path(self.volid), self.d.path(freed))
+        pathlib.Path(self.tmp, "old.xml").write_text(old)
+        self.virsh("define", self.tmp + "/old.xml")
+        self.d.pvesm("free", freed)
+        self.assertNotEqual(self.move(self.volid, "two"), freed)
 
     def test_the_definition_says_what_format_it_is(self):
         self.define()
