@@ -31,6 +31,13 @@ export function guestsObstacle({ type }: Site, volume: Volume, uses: Uses, featu
   // Nobody can write to a template, so the guest would not start again.
   if (feature === 'template') return whyKept(volume, uses);
   if (feature !== 'snapshot' && feature !== 'resize') return whyOpen(volume, uses);
+  const growsLive = uses
+    .of(volume)
+    ?.some(
+      ({ state, owner }) =>
+        state === 'running' && (owner === 'libvirt' || (owner === 'qemu' && type?.type === 'lvm')),
+    );
+  if (feature === 'resize' && growsLive) return undefined;
   return volume.format === 'raw' && type?.naming !== 'file' ? undefined : whyBusy(volume, uses);
 }
 
