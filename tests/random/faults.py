@@ -185,10 +185,24 @@ def fence(w, step, hold):
         w.sh(w.healthy(), f"pvesm fence n{n}")
 
 
-@fault(is_off, stopped, unlocked, lambda w, step: w.guest.home == w.sick and not w.has_local_disk(), words="", owners=("qemu", "pve"), weight=6)
+def is_stranded(w, step):
+    return w.guest.home == w.sick and not w.has_local_disk()
+
+
+@fault(is_off, stopped, unlocked, is_stranded, words="", owners=("qemu", "pve"), weight=6)
 def take_over(w, step, hold):
-    n, dead = w.healthy(), w.sick
-    w.guest.move_conf(dead, n)
+    w.guest.move_conf(w.sick, w.healthy())
+    take_disks(w, w.healthy(), w.sick)
+
+
+@fault(is_off, unlocked, without_ha, is_stranded, words="", owners=LIBVIRT, weight=0, routes=("POST /status/recover",))
+def recover(w, step, hold):
+    take_disks(w, w.healthy(), w.sick)
+    w.sh(w.healthy(), f"pvesm guest recover {w.guest.name}")
+    w.guest.home, w.guest.should_run, w.guest.is_saved = w.healthy(), True, False
+
+
+def take_disks(w, n, dead):
     try:
         for volume in w.guest.volumes.values():
             command = f"pvesm activate {volume} --force 1 --dead-node n{dead}"

@@ -6,6 +6,7 @@ A precondition only keeps an administrator from mistakes that storaged can't kno
 import contextlib
 import dataclasses
 import os
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -143,6 +144,27 @@ def migrate(w, step, hold):
     w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options)
 
 
+@verb(running, unlocked, without_ha, lambda w, step: w.has_local_disk(), owners=LIBVIRT, hold=ByManager, points=("ticket.", "migration."),
+      is_atomic=True, weight=0)
+def migrate_local(w, step, hold):
+    w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options + " --with-local-disks")
+
+
+@verb(stopped, unlocked, without_ha, words="there", owners=LIBVIRT, points=("lease.", "lock."), is_atomic=True, weight=0,
+      routes=("POST /status/start",))
+def guest_start(w, step, hold):
+    w.sh(w.node_of(step), f"pvesm guest start {w.guest.name}")
+    w.guest.should_run, w.guest.is_saved = True, False
+    checks.guest_writes(w, w.guest)
+
+
+@verb(running, unlocked, without_ha, words="there", owners=LIBVIRT, points=("lease.", "lock."), weight=0, routes=("POST /status/stop",))
+def guest_stop(w, step, hold):
+    w.guest.should_run = w.has_backup = False
+    w.sh(w.node_of(step), f"pvesm guest stop {w.guest.name}")
+    w.guest.wait_ended(w.guest.home)
+
+
 @verb(has_disk, unsaved, lambda w, step: w.guest.nodes or not w.overlays, lambda w, step: storage_of(w.guest.volumes[step.disk]) != "own",
       words="disk alias", weight=2)
 def rescue(w, step, hold):
@@ -219,6 +241,16 @@ def guest_export(w, step, hold):
     name, check = f"export{next(w.numbers)}", checks.watch_source(w, step)
     w.sh(w.guest.home, f"pvesm guest export {w.guest.name} {w.site.scratch}/{name}")
     check(str(next(Path(w.site.host_scratch, name).glob(f"vd{step.disk}-*.qcow2"))))
+
+
+@verb(has_disk, stopped, is_alone, words="disk to", hold=ByLimit, points=("move.",), is_atomic=True, weight=0)
+def move_file(w, step, hold):
+    """Makes a volume of a foreign image with the disk's data."""
+    n, check, file = w.guest.home, checks.watch_source(w, step), f"{w.site.scratch}/image{next(w.numbers)}.vmdk"
+    w.sh(n, f"qemu-img convert -O vmdk {w.guest.path(step.disk)} {file}")
+    volume = re.search(r"moved .* to '(.*)';", w.sh(n, f"pvesm move {file} {w.id_of(target_of(w, step))} --vmid 800{hold.options}"))[1]
+    check(w.site.host_path(n, w.path_of(volume)))
+    w.eventually(w.sh, n, f"pvesm free {volume}")
 
 
 @verb(has_disk, no_overlay, words=VOLUME + " to", hold=ByLimit, points=("import.",), is_atomic=True, routes=("POST /content/{volume}",))
