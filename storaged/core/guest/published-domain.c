@@ -22,6 +22,7 @@
 #define CLUSTER_BYTES_MAX (48u << 20)
 #define HA_BYTES_MAX (96u << 20) /* of all records, up to which those of HA guests may grow */
 #define GROWTH_STEP (8u << 10)
+#define ARRIVAL_USEC (2 * USEC_PER_SEC)
 #define PERIOD_USEC (60 * USEC_PER_SEC) /* libvirt does not touch the definition for a snapshot or a checkpoint */
 
 /* --- one guest */
@@ -302,7 +303,8 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
         return r == -EIO ? 0 : r;
 }
 
-/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "bytes"}}, so only changes are read */
+/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "bytes"}}, so only changes
+ * are read */
 
 void publish_domains_end(Core *c)
 {
@@ -312,8 +314,10 @@ void publish_domains_end(Core *c)
 typedef struct Round {
         json_object *before, *after;
         StrList under_ha;
+        StrList uuids; /* of all records */
         bool has_read_ha;
-        uint64_t bytes; /* of this node's records */
+        bool awaits_record; /* that a guest's last node is about to withdraw */
+        uint64_t bytes;     /* of this node's records */
 } Round;
 
 static void round_deinit(Round *round)
@@ -321,6 +325,7 @@ static void round_deinit(Round *round)
         json_object_put(round->before);
         json_object_put(round->after);
         strlist_deinit(&round->under_ha);
+        strlist_deinit(&round->uuids);
 }
 
 static uint64_t get_share(const Core *c)
@@ -355,6 +360,20 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
         return job_check_stop(j, err);
 }
 
+static bool is_just_defined(const Core *c, const char *name)
+{
+        return domain_look(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
+}
+
+/* Many nodes may define a guest, also the target of a migration that then fails. Whoever has the record withdraws it.
+ */
+static bool may_take_over(const Core *c, const Round *round, json_object *old, json_object *domain)
+{
+        const Member *owner = membership_find(c->members, json_get_string(old, "node"));
+
+        return json_get_bool(domain, "running", false) || (round->before && !(owner && owner->is_online));
+}
+
 /* Returns the size of the record, or 0 if it is not this node's. */
 static int publish_changed(Job *j, Round *round, const char *name, json_object *row, struct storaged_error *err)
 {
@@ -369,12 +388,14 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 return r == -ESRCH ? 0 : r;
         r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
         if (r >= 0 && !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
-            domain_look(job_get_core(j), "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME))
-                r = job_domain_inherit(j, name, err); /* it has just been defined */
-        /* Many nodes may define a guest. One that only finds it at its start leaves the record alone. */
-        if (r < 0 || (old && !is_ours(j, old) && !round->before && !json_get_bool(domain, "active", false)))
+            is_just_defined(job_get_core(j), name))
+                r = job_domain_inherit(j, name, err);
+        if (json_add_string(row, "uuid", uuid) < 0)
+                return error_oom(err);
+        if (r < 0 || (old && !is_ours(j, old) && !may_take_over(job_get_core(j), round, old, domain)))
                 return r;
         if (get_size(record) > room) {
+                json_object_object_del(row, "uuid");
                 log_warning("the cluster has no room for a copy of the definition of guest %s", name);
                 return is_ours(j, old) ? job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err) : 0;
         }
@@ -403,20 +424,28 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                     *row = json_ensure(round->after, name, json_object_new_object);
         const uint64_t beside = look_beside(job_get_core(j), name, known);
         const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
+        const bool is_withdrawn =
+                json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
 
-        if (is_redefined || json_get_uint(known, "beside", 0) != beside)
+        if (is_redefined || is_withdrawn || json_get_uint(known, "beside", 0) != beside)
                 bytes = publish_changed(j, round, name, row, err);
-        else if (json_copy_members(row, known, (const char *[]) { "paths", NULL }) < 0)
+        else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", NULL }) < 0)
                 return error_oom(err);
         if (is_redefined && round->before) /* a snapshot may need volumes of its own */
                 duty_want(job_get_core(j), &definitions_duty, 0);
         if (bytes < 0)
                 return bytes;
+        round->awaits_record |= bytes == 0 && json_get(row, "uuid") && is_just_defined(job_get_core(j), name);
         round->bytes += (uint64_t) bytes;
         if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0)
                 return error_oom(err);
         return json_add_int(row, "bytes", bytes) < 0 ? error_oom(err) : 0;
+}
+
+static int list_records(Core *c, void *uuids, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_DOMAIN, uuids, err);
 }
 
 static int publish_all(Job *j, void *data, struct storaged_error *err)
@@ -427,6 +456,8 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
 
         (void) data;
+        if (r >= 0 && names.n > 0)
+                r = job_aside(j, list_records, &round.uuids, err);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = publish_one(j, &round, names.items[i], err);
         if (r < 0)
@@ -434,7 +465,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         json_object_put(c->published_domains);
         c->published_domains = TAKE(round.after);
         if (names.n > 0)
-                duty_want(c, &publish_domains_duty, PERIOD_USEC);
+                duty_want(c, &publish_domains_duty, round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);
         return 0;
 }
 

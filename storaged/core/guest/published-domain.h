@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The cluster's copy of all that libvirt keeps about a guest on its node: the definition, the snapshots and the
- * checkpoints. There is one for each UUID, written by the node on which the guest has changed last.
+ * checkpoints. There is one for each UUID, written by the node that has defined the guest first, or run it last.
  */
 #include "core/job/duty.h"
 

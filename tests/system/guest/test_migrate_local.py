@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`pvesm guest migrate --with-local-disks` between two real libvirtd."""
+import contextlib
+import json
 import os
 import sys
 from pathlib import Path
@@ -84,6 +86,25 @@ class LocalDisks(Migrating):
         self.add_guest("old", devices=DISK.format("raw", file, "b"))
         self.n1.d.pvesm("guest", "move", "old", "pool")
         self.assertIn("is outdated", self.virsh(self.n2, "create", self.tmp + "/old.xml", check=False).err)
+
+    def test_a_second_definition_does_not_take_the_clusters_copy(self):
+        def owners():
+            paths = Path(self.n1.lab.shared, "priv/storaged/domains").glob("*.json")
+            with contextlib.suppress(FileNotFoundError):
+                return {record["name"]: record["node"] for record in (json.loads(path.read_text()) for path in paths)}
+            return {}
+
+        def define_on_n2(name, xml):
+            Path(self.tmp, "second.xml").write_text(xml.replace(">web<", f">{name}<"))
+            self.virsh(self.n2, "define", self.tmp + "/second.xml")
+            wait_until(lambda: name in owners(), f"{name} is published", PATIENCE)
+        without_uuid = Path(self.tmp, "web.xml").read_text()
+        wait_until(lambda: "web" in owners(), "n1 has published it", PATIENCE)
+        for name in "first", "web", "later", "last":
+            define_on_n2(name, self.virsh(self.n1, "dumpxml", "web").out if name == "web" else without_uuid)
+        self.assertEqual(owners()["web"], "n1")
+        self.virsh(self.n1, "undefine", "web")
+        wait_until(lambda: owners().get("web") == "n2", "n2 has published it", PATIENCE)
 
     def test_a_copy_does_not_become_the_disk_of_another_guest(self):
         xml = Path(self.tmp, "web.xml")
