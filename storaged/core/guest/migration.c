@@ -16,6 +16,7 @@
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 /* What job_preflight() has found for a storage. */
 typedef struct Proof {
@@ -68,6 +69,36 @@ static int check_shared(Job *j, Check *c, struct storaged_error *err)
                 return 0;
         return error_set(err, -EXDEV, "storage '%s' is not shared: %s", c->storage,
                          c->disk->is_cdrom ? "eject the medium" : "move the disk to a shared storage");
+}
+
+static bool is_on_shared_storage(const Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && volid_is_on(n->volid, c->config->storages[i]->id))
+                        return true;
+        return false;
+}
+
+const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *drive)
+{
+        GUEST_EACH_NEED (n, g)
+                if ((n->role == NEED_BACKING || n->role == NEED_DATA_FILE) && need_is_current(n) &&
+                    str_eq(n->slot, drive->slot) && path_is_local(n->path) && is_on_shared_storage(c, drive) &&
+                    !is_on_shared_storage(c, n))
+                        return n;
+        return NULL;
+}
+
+static int check_layers(Job *j, Check *c, struct storaged_error *err)
+{
+        const Need *layer = guest_find_local_layer(job_get_core(j), c->guest, c->disk);
+
+        if (!layer)
+                return 0;
+        return error_set(err, -EXDEV,
+                         "it is built on %s, which is not on a shared storage: merge that into the disk with `virsh "
+                         "blockpull` or `qemu-img rebase -b ''`",
+                         layer->path);
 }
 
 static int check_enabled(Job *j, Check *c, struct storaged_error *err)
@@ -190,9 +221,9 @@ static const struct {
         const char *code;
         int (*run)(Job *j, Check *c, struct storaged_error *err);
 } checks[] = {
-        { "unmanaged", check_managed },  { "local", check_shared }, { "disabled", check_enabled },
-        { "locks", check_locks },        { "io-error", check_io },  { "unreachable", check_reachable },
-        { "different", check_identity }, { "lease", check_lease },
+        { "unmanaged", check_managed },     { "local", check_shared },       { "local", check_layers },
+        { "disabled", check_enabled },      { "locks", check_locks },        { "io-error", check_io },
+        { "unreachable", check_reachable }, { "different", check_identity }, { "lease", check_lease },
 };
 
 /* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */

@@ -17,3 +17,5 @@ int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v
 
 /* The open tickets. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
+/* A file below a drive on a shared storage, which another node lacks, or has with other data. Borrowed, or NULL. */
+const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *drive);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "core/guest/agent.h"
+#include "core/guest/migration.h"
 #include "core/move/parts.h"
 #include "wire/traits.h"
 
@@ -96,6 +97,25 @@ static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object 
         return path && (g->is_running || g->pinned) ? add_refusal(j, rows, refused, g, path, err) : 0;
 }
 
+/* Such a volume is on the target already, but still ties its guest to this node. */
+static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const Need *drive, json_object *rows,
+                       struct storaged_error *err)
+{
+        const Need *layer = guest_find_local_layer(job_get_core(j), g, drive);
+        char reason[512];
+        const MovePlan refused = {
+                .storage = (char *) spec->storage,
+                .obstacle = OBSTACLE_BACKING,
+                .reason = reason,
+                .remedy = (char *) "merge that into the disk with `virsh blockpull` or `qemu-img rebase -b ''`"
+        };
+
+        if (!layer)
+                return 0;
+        (void) snprintf(reason, sizeof(reason), "it is built on %s, which is not on a shared storage", layer->path);
+        return add_refusal(j, rows, refused, g, drive->volid, err);
+}
+
 /* One disk that can't be read must not hide the plans of all other guests. */
 static int plan_disk(Job *j, MoveSpec spec, const Guest *g, const char *disk, json_object *rows,
                      struct storaged_error *err)
@@ -122,6 +142,9 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
 
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
                 r = plan_disk(j, *spec, g, disks.items[i], rows, err);
+        GUEST_EACH_NEED (n, g)
+                if (r >= 0 && is_disk(n) && volid_is_on(n->volid, spec->storage) && !strlist_has(&disks, n->path ?: ""))
+                        r = plan_layers(j, spec, g, n, rows, err);
         return r < 0 ? r : plan_nvram(j, spec, g, rows, err);
 }
 
@@ -170,7 +193,7 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
 {
         AUTO_JSON *plans = json_object_new_array(), *rows = json_object_new_array();
         AUTO(inventory_deinit) Inventory here = { 0 };
-        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL }, &here, err);
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err);
         const Guest *named = spec->guest ? inventory_find_named(&here, spec->guest) : NULL;
 
         if (r >= 0 && spec->guest && !named)

@@ -106,6 +106,16 @@ class LocalDisks(Migrating):
         self.virsh(self.n1, "undefine", "web")
         wait_until(lambda: owners().get("web") == "n2", "n2 has published it", PATIENCE)
 
+    def test_a_shared_disk_on_a_local_base_stays(self):
+        self.add_guest("cloud", fmt="qcow2")
+        run("truncate", "-s", "16M", base := self.tmp + "/jammy.img")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", base, self.n1.d.path(self.volids["cloud"]))
+        for remedy in ("start", "cloud"), ("blockpull", "cloud", "vda", "--wait"):
+            for command in ("migrate", "cloud", "n2", "--online"), ("move", "cloud", "pool"):
+                self.assertIn(f"it is built on {base}", self.n1.d.pvesm("guest", *command, check=False).err)
+            self.virsh(self.n1, *remedy)
+        self.n1.d.pvesm("guest", "migrate", "cloud", "n2", "--online", timeout=PATIENCE)
+
     def test_a_copy_does_not_become_the_disk_of_another_guest(self):
         xml = Path(self.tmp, "web.xml")
         xml.write_text(xml.read_text().replace(">web<", ">old<").replace(self.n1.root, self.n2.root).replace("/pool/", "/gone/"))
