@@ -22,6 +22,7 @@
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
 #define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
 #define REFUSALS_TO_REPORT 5                 /* a few are normal when a copy has just ended */
+#define RESTART_USEC (60 * USEC_PER_SEC)
 
 #define COPY(d) (&(BlockJob) { &(d)->source.use.guest, .disk = (d)->source.use.disk.slot, .target_volid = (d)->to })
 
@@ -153,13 +154,25 @@ static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_e
         return r < 0 ? r : start_copy(j, m, d, err);
 }
 
+/* QEMU continues the copy while libvirtd restarts. */
+static int read_copy(Job *j, const MoveDisk *d, BlockJobStatus *ret, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + RESTART_USEC;
+        int r;
+
+        while ((r = job_block_job_read(j, COPY(d), ret, err)) == -ECONNREFUSED && now_usec() < end_usec)
+                if (job_sleep(j, USEC_PER_SEC / 2, err) < 0)
+                        return err->code;
+        return r;
+}
+
 static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err)
 {
         MirrorProgress progress = { .is_ready = true };
 
         MOVE_EACH_DISK (d, m) {
                 AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
-                int r = job_block_job_read(j, COPY(d), &s, err);
+                int r = read_copy(j, d, &s, err);
 
                 if (r < 0)
                         return r;

@@ -355,6 +355,14 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.d.wait_task(upid, PATIENCE)
         self.domain_runs_on(self.only_copy_is("two" + self.volid[3:]))
 
+    def test_a_copy_outlasts_a_restart_of_libvirtd(self):
+        upid = self.begin_slowly(self.boot(self.volid), "two")
+        self.libvirtd.kill()
+        self.libvirtd.start()
+        self.release(upid)
+        self.d.wait_task(upid, PATIENCE)
+        self.domain_runs_on(self.only_copy_is("two" + self.volid[3:]))
+
     def test_the_agent_is_killed_at_each_step(self):
         volid = self.boot(self.volid)
         for step, has_moved in (("copy", False), ("speed", False), ("suspend", False), ("pivot", True), ("switch", True), ("resume", True)):

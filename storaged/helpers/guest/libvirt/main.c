@@ -129,16 +129,14 @@ static virConnect *connect_below(const char *root)
                        : virConnectOpen(uri);
 }
 
-static int run_connected(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+static int run_connected(virConnect *connection, const char *op, json_object *call, json_object **ret,
+                         struct storaged_error *err)
 {
-        AUTO(virConnectClosep) virConnect *connection = connect_below(json_get_string(call, "root") ?: "");
         AUTO(virDomainFreep) virDomain *domain = NULL;
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         Call c = { NULL, args, json_get(args, "places"), json_get_string(args, "disk"), ret };
         char point[64];
 
-        if (!connection)
-                return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
         if (str_eq(op, "ceph-check"))
@@ -177,6 +175,20 @@ static int run_connected(const char *op, json_object *call, json_object **ret, s
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
 }
 
+static int connect_and_run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
+{
+        AUTO(virConnectClosep) virConnect *connection = connect_below(json_get_string(call, "root") ?: "");
+        int r;
+
+        if (!connection)
+                return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
+        r = run_connected(connection, op, call, ret, err);
+        /* Asking for a job changes nothing, so it may count as never sent. */
+        if (r < 0 && str_eq(op, "job") && virConnectIsAlive(connection) != 1)
+                r = err->code = -ECONNREFUSED;
+        return r;
+}
+
 static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)
 {
         if (str_eq(op, "listen"))
@@ -201,7 +213,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "list-stored"))
                 return stored_list(json_get_string(call, "root") ?: "", json_get(json_get(call, "args"), "places"), ret,
                                    err);
-        return run_connected(op, call, ret, err);
+        return connect_and_run(op, call, ret, err);
 }
 
 static void ignore_error(void *userdata, virError *error)
