@@ -171,6 +171,12 @@ class Guests(WithLibvirt, DaemonTest):
         self.d.pvesm("free", freed)
         self.assertNotEqual(self.move(self.volid, "two"), freed)
 
+    def test_a_disk_with_copy_on_read_moves_only_while_it_is_stopped(self):
+        self.boot(self.volid, driver="copy_on_read='on'")
+        self.assertIn("copy_on_read", self.d.pvesm("guest", "move", "web", "two", check=False).err)
+        self.power_off(self.volid)
+        self.move(self.volid, "two")
+
     def test_the_definition_says_what_format_it_is(self):
         self.define()
         xml = pathlib.Path(self.tmp, "web.xml")

@@ -51,6 +51,9 @@ static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
             (slice && (!is_live || !str_eq(xml_get(slice, "offset"), "0") ||
                        !str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"))))
                 return "the disk is passed through or sliced: detach it first";
+        if (is_live &&
+            str_eq(xml_get(xml_child(disk, "driver"), "copy_on_read"), "on")) /* a pivot leaves that filter behind */
+                return "libvirt can't safely switch a disk with copy_on_read: stop the guest first";
         if (is_live && xml_child(disk, "transient"))
                 return "the disk is transient: stop the guest first";
         return NULL;
