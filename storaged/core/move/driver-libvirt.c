@@ -87,7 +87,8 @@ static void keep_thin(Job *j, const Move *m, MoveDisk *d)
 
         if (job_guest_agent(j, &d->source.use.guest, NULL, "stack-thin-copy", TEXTS("disk", d->source.use.disk.slot),
                             NULL, &why) < 0)
-                job_log(j, "warning: the zeroes in '%s' will take space until `pvesm reclaim`: %s", d->to, why.text);
+                job_log(j, "warning: the zeroes in '%s' will take space until `%s`: %s", d->to,
+                        path_is_local(d->to_path) ? "pvesm reclaim" : "rbd sparsify", why.text);
         if (job_block_job_set_speed(j, COPY(d), m->disks[0]->notes.speed, &s, &why) < 0 || s.is_refused)
                 d->n_refusals++; /* the next poll tries again */
 }
@@ -96,7 +97,8 @@ static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error 
 {
         json_object *args =
                 TEXTS("disk", d->source.use.disk.slot, "to", d->to, "path", d->to_path, "format", d->plan.format);
-        bool would_inflate = str_eq(d->plan.format, "qcow2") && !d->source.use.disk.has_zero_detection;
+        bool would_inflate = (str_eq(d->plan.format, "qcow2") || !path_is_local(d->to_path)) &&
+                             !d->source.use.disk.has_zero_detection;
         int r;
 
         note_room(d);

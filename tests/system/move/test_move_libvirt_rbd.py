@@ -84,6 +84,13 @@ class Rbd(WithLibvirt, CephTest):
         self.assertIn("monday", self.d.pvesm("snapshot", "list", volid).out)
         self.guest.writes()
 
+    def test_preallocated_clusters_take_no_space(self):
+        self.add_rbd()
+        self.boot(self.volid, empty := self.d.alloc("two", 100, format="qcow2", size="65537K"))
+        volid = self.move(empty, "kube")
+        self.assertLess(self.d.get(self.d.at("kube", f"/content/{volid}"))["used"], 16 << 20)
+        self.assertRegex(self.virsh("domblkinfo", "web", "vdb"), f"Capacity: +{65537 << 10}")
+
     def test_a_target_that_libvirt_cannot_open_is_refused(self):
         self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
         self.add_rbd("space", "rbd", namespace="site")

@@ -164,8 +164,7 @@ static int add_settings(const xmlNode *disk, json_object *node)
         r = r
                     ?: json_add_new(cache, "direct",
                                     json_object_new_boolean(str_eq(mode, "none") || str_eq(mode, "directsync")));
-        r = r ?: json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
-        return r ?: json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX);
+        return r ?: json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
 }
 
 static const char *get_zero_detection(const xmlNode *disk)
@@ -188,7 +187,7 @@ static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
         int r = xml_child(below, "source") ? json_add_string(node, "backing", name_node(below, "format", backing))
                                            : json_add(node, "backing", NULL);
 
-        r = r ?: add_settings(s->top, node);
+        r = r ?: add_settings(s->top, node) ?: json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX);
         r = r ?: json_add_new(node, "read-only", json_object_new_boolean(is_read_only));
         r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
         return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
@@ -233,9 +232,31 @@ static int raise_bitmaps(const Stack *s)
         return reopen_node(s, below, true);
 }
 
+/* Zeroes take no space in an RBD image only if they may be unmapped. The node keeps its slice. */
+static int reopen_raw(const Stack *s, const xmlNode *layer)
+{
+        const char *size = xml_get(xml_child(xml_child(xml_child(layer, "source"), "slices"), "slice"), "size");
+        char name[NODE_SIZE], file[NODE_SIZE];
+        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *node = TEXTS("driver", "raw", "node-name", name_node(layer, "format", name), "file",
+                                name_node(layer, "storage", file), "detect-zeroes", "unmap");
+        int r = add_settings(s->top, node) ?: json_add_string(node, "discard", "unmap");
+
+        if (r >= 0 && size)
+                r = json_add_uint(node, "offset", 0) ?: json_add_uint(node, "size", strtoull(size, NULL, 10));
+        r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
+        return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
+}
+
 static int op_thin_copy(Stack *s)
 {
-        return read_disk(s) ?: reopen_node(s, xml_child(s->top, "mirror"), false);
+        int r = read_disk(s);
+        const xmlNode *mirror = xml_child(s->top, "mirror");
+
+        if (r < 0)
+                return r;
+        return str_eq(xml_get(xml_child(mirror, "format"), "type"), "raw") ? reopen_raw(s, mirror)
+                                                                           : reopen_node(s, mirror, false);
 }
 
 /* --- overlays */
