@@ -169,12 +169,18 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         if (r < 0)
                 return r;
         warn_of_other_drives(j, &x);
+        if (json_get_string(x.files, "tpm"))
+                job_log(j, "a restore also needs the state of the TPM: copy %s/*.permall to %s", directory,
+                        json_get_string(x.files, "tpm"));
         r = back_up(j, &x, err) ?: ask(j, &x, "export-commit", NULL, err);
         job_undo(j);
         if (r < 0)
                 (void) ask(j, &x, "export-discard", NULL, &ignored);
         else
-                job_log(j, "exported guest %s; to restore it: virsh define %s/domain.xml", g->id, directory);
+                job_log(j,
+                        "exported guest %s; to restore it: virsh define %s/domain.xml, then `pvesm guest move`, or it "
+                        "runs on the export itself",
+                        g->id, directory);
         return r;
 }
 

@@ -96,5 +96,5 @@ const Duty superseded_duty = {
         .run = remove_all,
         .retry_first_usec = 2 * USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,
-        .failure = "can't remove the old definition of a guest that was recovered elsewhere",
+        .failure = "can't check for guests that were recovered on another node",
 };

@@ -70,7 +70,8 @@ static int add_firmware(const Export *x, xmlDoc *doc)
                         ?: str_printf(&pattern, "%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
 
         if (r >= 0 && glob(pattern, 0, NULL, &states) == 0)
-                r = add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1);
+                r = add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1)
+                            ?: json_add_string(*x->ret, "tpm", states.gl_pathv[0]);
         if (r < 0 || !nvram)
                 return r;
         r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", strrchr(copy, '/') + 1);

@@ -3,7 +3,7 @@
 /*
  * The steps of core/guest/export.c, "export-NAME". Those with * use the argument "directory", and may hang with it.
  *
- *   prepare*  creates the files, each named NAME.partial → {"disks": their targets}
+ *   prepare*  creates the files, each named NAME.partial → {"disks": their targets, "tpm"?: where its state was}
  *   begin     starts a backup of those "disks" in pull mode → {"socket", "frozen"}
  *   end       ends that backup, and no other. With "thaw" it also thaws the guest
  *   commit*   gives the files their names, the definition last
