@@ -170,6 +170,21 @@ static int look(virConnect *connection, json_object *args, json_object **ret, st
         return r == -ESRCH || str_eq(call.state, "running") ? 0 : r;
 }
 
+/* libvirt gives the mirrors of local disks their speed only once, and takes no call for them during a migration. */
+static int limit_disks(virDomain *domain, json_object *args, struct storaged_error *err)
+{
+        AUTO_JSON *jobs = NULL;
+        int r = call.more_flags ? domain_run_qmp(domain, "query-block-jobs", json_object_new_object(), &jobs, err) : 0;
+
+        JSON_EACH (job, jobs)
+                r = r
+                            ?: domain_run_qmp(domain, "block-job-set-speed",
+                                              json_with(TEXTS("device", json_get_string(job, "device")), "speed",
+                                                        json_object_new_uint64((uint64_t) get_speed(args) << 20)),
+                                              NULL, err);
+        return r;
+}
+
 int migrate_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
                 struct storaged_error *err)
 {
@@ -192,7 +207,7 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
         if (str_eq(op, "limit"))
                 return virDomainMigrateSetMaxSpeed(domain, get_speed(args), 0) < 0
                                ? domain_fail("limit the migration", err)
-                               : 0;
+                               : limit_disks(domain, args, err);
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'migrate-%s'", op);
 }
 
