@@ -159,3 +159,10 @@ void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help
         }
         strbuf_add(b, done, (size_t) (end - done));
 }
+
+const char *command_name_argument(const char *word, const char *placeholder)
+{
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/+@";
+
+        return word && *word && *word != '-' && !word[strspn(word, plain)] ? word : placeholder;
+}

@@ -18,3 +18,5 @@ bool command_name_occurs(const char *text, size_t len);
  * called "description" are among them.
  */
 void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help);
+/* For advice that may be pasted: `word`, or `placeholder` if a shell or pvesm would read more than a name into it. */
+const char *command_name_argument(const char *word, const char *placeholder);

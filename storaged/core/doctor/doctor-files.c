@@ -16,6 +16,7 @@
 #include "core/san/multipath-config.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
+#include "wire/command-name.h"
 #include "wire/json.h"
 
 #define LOCK_LIFE_S 120
@@ -75,7 +76,9 @@ void check_cluster_directory(Doctor *d)
         r = job_aside(d->job, write_probe, d, &err);
         if (r < 0)
                 doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", dir,
-                           FS_ADVICE "; check its free space and quorum",
+                           r == -ETIMEDOUT
+                                   ? "it waits while Corosync finds out that a node is lost; if this lasts, " FS_ADVICE
+                                   : FS_ADVICE "; check its free space and quorum",
                            "the cluster directory (on %s) can't be written: %s", type, fs_strerror(r));
         else
                 doctor_row(d, "ok", "CLUSTER_DIRECTORY", dir, NULL, "writable, on %s", type);
@@ -135,8 +138,10 @@ static int check_holder(void *userdata, const char *node, const char *volume)
 
         if (r > 0)
                 doctor_row(found->d, "warning", "LEASE_OF_UNKNOWN_NODE", volume,
-                           "if that node is off for good: pvesm activate VOLUME --force --dead-node NODE, where it is "
-                           "needed",
+                           doctor_action(found->d,
+                                         "if that node is off for good: pvesm activate %s --force --dead-node %s, "
+                                         "where it is needed",
+                                         command_name_argument(volume, "VOLUME"), command_name_argument(node, "NODE")),
                            "'%s' is held by node '%s', which is not a member of the cluster", volume, node);
         return r;
 }

@@ -11,6 +11,7 @@
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "wire/command-name.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -129,9 +130,10 @@ static const char *explain_missing_lease(const Round *round, const Guest *g, con
         if (!volume_can_have_lease(round->d->core, n->volid, NEED_LEASE_TAKE))
                 return "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition";
         if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
-                return "run `pvesm manage STORAGE`";
+                return doctor_action(round->d, "run `pvesm manage %s`", storage);
         if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
-                return "run `pvesm activate VOLUME` on this node";
+                return doctor_action(round->d, "run `pvesm activate %s` on node %s",
+                                     command_name_argument(n->volid, "VOLUME"), round->d->node);
         return "storaged takes the lease within a minute, or its log says why it can't";
 }
 

@@ -19,6 +19,16 @@ struct DoctorQuestion {
         doctor_take take;
 };
 
+const char *doctor_action(Doctor *d, const char *fmt, ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(d->action, sizeof(d->action), fmt, ap);
+        va_end(ap);
+        return d->action;
+}
+
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...)
 {

@@ -24,6 +24,7 @@ struct Doctor {
         bool skips_shared;        /* another node examines the records that all nodes share */
         json_object *rows;
         VEC(DoctorQuestion) questions;
+        char action[STORAGED_ERROR_TEXT];
         struct storaged_error err; /* with a code: the whole examination has failed */
         void (*run)(Doctor *d);
 };
@@ -41,6 +42,9 @@ extern const DoctorCheck doctor_checks[]; /* doctor-checks.c; name NULL ends */
  */
 void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
                 const char *fmt, ...) __attribute__((format(printf, 6, 7)));
+
+/* An action that names its objects. It lives until the next one. */
+const char *doctor_action(Doctor *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* Whether a row has that code, and that object unless it is NULL. The list's problems come before a check of their
  * name. */

@@ -63,12 +63,15 @@ void problems_of_members(Problems *list)
         for (size_t i = 0; i < n; i++) {
                 /* A node that is removed can't be told to stop, and may still write to its volumes. */
                 Problem p = { "NODE_OFFLINE", .member = members[i].name,
-                              .remedy = "start it; if it is lost, run `pvesm fence NODE` before you take over its "
-                                        "volumes or remove it",
                               .alarm = { has_quorum ? "node-offline" : NULL, .is_error = true, .is_shared = true } };
 
-                if (!members[i].is_online)
-                        problem_add(list, &p, "node '%s' is offline", members[i].name);
+                if (members[i].is_online)
+                        continue;
+                p.remedy = problem_text(
+                        list,
+                        "start it; if it is lost, run `pvesm fence %s` before you take over its volumes or remove it",
+                        p.member);
+                problem_add(list, &p, "node '%s' is offline", members[i].name);
         }
 }
 

@@ -134,7 +134,8 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
         for (size_t i = 0; (check = json_get_row(inspected, i)); i++)
                 if (!json_find_row(current, "code", json_get_string(check, "code")))
                         add_check(list, s, check,
-                                  (Problem) { .remedy = "`pvesm health STORAGE` says what to do", .is_cached = true });
+                                  (Problem) { .remedy = problem_text(list, "`pvesm health %s` says what to do", s->id),
+                                              .is_cached = true });
 }
 
 static void check_holders(Problems *list, const StorageConfig *s)

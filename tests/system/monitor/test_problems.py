@@ -192,7 +192,7 @@ class Cluster(ClusterTest):
         rows = {row["code"]: row for row in n1.d.get("/nodes/n1/doctor")}
         self.assertIn(volid, rows["DEAD_HOLDER"]["summary"])
         self.assertIn("`pvesm fence n3`", rows["DEAD_HOLDER"]["action"])
-        self.assertRegex(rows["NODE_OFFLINE"]["action"], "fence.*before.*remove")
+        self.assertRegex(rows["NODE_OFFLINE"]["action"], "`pvesm fence n3` before.*remove")
         n3.start_corosync()
         wait_until(lambda: "problems" not in n2.d.status("pool"), "the holder is back", 60)
 

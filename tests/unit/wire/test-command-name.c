@@ -65,9 +65,22 @@ static void every_coded_sentence_is_renamed(void **state)
         }
 }
 
+static void only_plain_names_go_into_commands(void **state)
+{
+        static const char *const odd[] = {
+                "", "--force", "a b", "a;reboot", "$(id)", "a`id`", "a\n", "*", "a'b", NULL
+        };
+
+        (void) state;
+        assert_string_equal(command_name_argument("st:file/web_01.qcow2", "X"), "st:file/web_01.qcow2");
+        for (const char *const *word = odd; *word; word++)
+                assert_string_equal(command_name_argument(*word, "X"), "X");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_plain_names_go_into_commands),
                 cmocka_unit_test(advice_is_renamed),
                 cmocka_unit_test(text_of_users_stays),
                 cmocka_unit_test(commands_of_proxmox_stay),

@@ -195,9 +195,9 @@ export const alarms: ReasonTexts = {
     "'{storage}' повідомляє {name}: {reason}",
   ],
   DO_SHOW_HEALTH: [
-    '`pvesm health STORAGE` sagt, was zu tun ist',
-    '`pvesm health STORAGE` 会说明如何处理',
-    '`pvesm health STORAGE` підкаже, що робити',
+    '`pvesm health {storage}` sagt, was zu tun ist',
+    '`pvesm health {storage}` 会说明如何处理',
+    '`pvesm health {storage}` підкаже, що робити',
   ],
   DEAD_HOLDER_OF: [
     "'{node}' fehlt und belegt {count} Volume(s), darunter '{volume}'",

@@ -108,9 +108,9 @@ export const findings: ReasonTexts = {
     'наступна зміна його перебере; не вилучайте вручну',
   ],
   DO_NAME_DEAD_NODE: [
-    'ist der Knoten endgültig aus: pvesm activate VOLUME --force --dead-node NODE, wo es gebraucht wird',
-    '如该节点已永久关闭：在需要处运行 pvesm activate VOLUME --force --dead-node NODE',
-    'якщо вузол вимкнено назавжди: pvesm activate VOLUME --force --dead-node NODE там, де том потрібен',
+    'ist der Knoten endgültig aus: pvesm activate {volume} --force --dead-node {node}, wo es gebraucht wird',
+    '如该节点已永久关闭：在需要处运行 pvesm activate {volume} --force --dead-node {node}',
+    'якщо вузол вимкнено назавжди: pvesm activate {volume} --force --dead-node {node} там, де том потрібен',
   ],
   DO_CORRECT_MULTIPATH: [
     'korrigieren; pvesm lun multipath zeigt, ob sie angewendet ist',

@@ -27,14 +27,14 @@ export const guests: ReasonTexts = {
     "машина {value} працює на '{volume}' ({text}), але його утримує вузол '{node}'",
   ],
   DO_MANAGE: [
-    '`pvesm manage STORAGE` ausführen',
-    '运行 `pvesm manage STORAGE`',
-    'виконайте `pvesm manage STORAGE`',
+    '`pvesm manage {storage}` ausführen',
+    '运行 `pvesm manage {storage}`',
+    'виконайте `pvesm manage {storage}`',
   ],
   DO_ACTIVATE: [
-    '`pvesm activate VOLUME` auf diesem Knoten ausführen',
-    '在此节点上运行 `pvesm activate VOLUME`',
-    'виконайте `pvesm activate VOLUME` на цьому вузлі',
+    '`pvesm activate {volume}` auf Knoten {node} ausführen',
+    '在节点 {node} 上运行 `pvesm activate {volume}`',
+    'виконайте `pvesm activate {volume}` на вузлі {node}',
   ],
   GUEST_WITHOUT_LEASE: [
     "Gast {value} läuft auf '{volume}' ({text}) ohne Belegung, daher könnte auch ein anderer Knoten es nutzen",
