@@ -32,9 +32,14 @@ int run_doctor(Cli *c)
 {
         const char *all = args_get(&c->args, "all");
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        int r = str_eq(all, "1") ? cli_call(c, "GET", "/cluster/doctor", NULL, &a) : cli_call_verb(c, &a);
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
+        int r = cli_build(c, &path, &params);
         size_t n = 0;
 
+        if (c->verb->show == show_doctor && c->format == OUTPUT_TEXT && output_is_for_people())
+                strbuf_adds(&params, "affects=1");
+        if (r == 0)
+                r = cli_call(c, "GET", str_eq(all, "1") ? "/cluster/doctor" : path.data, &params, &a);
         if (r == 0)
                 r = cli_show(c, a.data);
         if (r == 0 && json_object_is_type(a.data, json_type_array))

@@ -7,6 +7,8 @@
 #include "cli/commands/show-cluster.h"
 #include "wire/json-rows.h"
 
+#define GUESTS_SHOWN 20
+
 static const char *cell_object(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         const char *s = json_get_string(row, "object");
@@ -30,25 +32,114 @@ bool finding_is_problem(json_object *row)
         return severity && (strcmp(severity, "warning") == 0 || strcmp(severity, "error") == 0);
 }
 
-/* If there is no problem, prints only the rows that say more than "ok", and returns true. */
-static bool show_if_well(const Column *columns, size_t n_columns, json_object *data)
-{
-        AUTO(freep) json_object **rows = NULL;
-        size_t n = 0, n_notes = 0;
+/* --- for people: a paragraph for each cause */
 
-        if (output_rows(data, &rows, &n) < 0)
-                return false;
-        for (size_t i = 0; i < n; i++) {
-                if (finding_is_problem(rows[i]))
-                        return false;
-                if (!str_eq(json_get_string(rows[i], "severity"), "ok"))
-                        rows[n_notes++] = rows[i];
-        }
-        if (n_notes > 0 && output_table(stdout, columns, n_columns, rows, n_notes, false) >= 0)
-                (void) putchar('\n');
-        (void) printf("No problems in %zu check%s.\n", n, n == 1 ? "" : "s");
-        return true;
+static bool has_same(json_object *a, json_object *b, const char *key)
+{
+        return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
 }
+
+/* Several nodes may report the same. The guests that a storage's problem affects differ by node. */
+static bool is_same(json_object *a, json_object *b)
+{
+        return has_same(a, b, "summary") && has_same(a, b, "object") && has_same(a, b, "severity") &&
+               has_same(a, b, "action") && has_same(a, b, "member") &&
+               (json_get(a, "member") || json_object_equal(json_get(a, "affects"), json_get(b, "affects")));
+}
+
+static bool is_repeated(json_object *rows, json_object *finding)
+{
+        JSON_EACH (row, rows)
+                if (is_same(row, finding))
+                        return row != finding;
+        return false;
+}
+
+/* What is said about an offline node follows from that. Other findings are their own cause. */
+static json_object *find_cause(json_object *rows, json_object *finding)
+{
+        const char *node = json_get_string(
+                finding, str_eq(json_get_string(finding, "code"), "NODE_UNREACHABLE") ? "node" : "member");
+
+        JSON_EACH (row, rows)
+                if (node && str_eq(json_get_string(row, "code"), "NODE_OFFLINE") &&
+                    str_eq(json_get_string(row, "member"), node))
+                        return row;
+        return finding;
+}
+
+static void add_guests(StrBuf *b, json_object *finding, const char *fate, const char *label)
+{
+        size_t n = 0;
+
+        JSON_EACH (guest, json_get(finding, "affects")) {
+                if (!str_eq(json_get_string(guest, "fate") ?: "", fate) || n++ >= GUESTS_SHOWN)
+                        continue;
+                strbuf_addf(b, "%s%s", n == 1 ? label : ", ", json_get_string(guest, "name") ?: json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")) ?: "?");
+        }
+        if (n > GUESTS_SHOWN)
+                strbuf_addf(b, " and %zu more", n - GUESTS_SHOWN);
+        if (n > 0)
+                strbuf_addc(b, '\n');
+}
+
+static void add_finding(StrBuf *b, json_object *rows, json_object *row, const char *indent)
+{
+        const char *object = json_get_string(row, "object"), *action = json_get_string(row, "action");
+
+        strbuf_addf(b, "%s%s %s%s%s", indent, json_get_string(row, "severity"), json_get_string(row, "code") ?: "",
+                    object ? " " : "", object ?: "");
+        JSON_EACH (other, rows)
+                if (!json_get(row, "member") && json_get_string(other, "node") && is_same(other, row))
+                        strbuf_addf(b, "%s%s", other == row ? " on " : ", ", json_get_string(other, "node"));
+        strbuf_addf(b, ": %s\n", json_get_string(row, "summary") ?: "");
+        if (!*indent) {
+                add_guests(b, row, "", "  Affects: ");
+                add_guests(b, row, "restarted", "  Restarted: ");
+                add_guests(b, row, "waiting", "  Waiting for a restart: ");
+                add_guests(b, row, "stranded", "  Not restarted: ");
+        }
+        if (action)
+                strbuf_addf(b, "%s  What to do: %s\n", indent, action);
+}
+
+static void show_cause(json_object *rows, json_object *cause)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        add_finding(&b, rows, cause, "");
+        JSON_EACH (row, str_eq(json_get_string(cause, "code"), "NODE_OFFLINE") ? rows : NULL)
+                if (row != cause && finding_is_problem(row) && json_get(row, "member") &&
+                    find_cause(rows, row) == cause && !is_repeated(rows, row))
+                        add_finding(&b, rows, row, "  ");
+        strbuf_addc(&b, '\n');
+        output_text(stdout, b.data ?: "");
+}
+
+static void show_briefly(const Column *columns, size_t n_columns, json_object *rows)
+{
+        AUTO_JSON *notes = json_object_new_array();
+        size_t n = json_count_rows(rows), n_causes = 0;
+
+        JSON_EACH (row, rows)
+                if (!finding_is_problem(row) && !str_eq(json_get_string(row, "severity"), "ok"))
+                        (void) json_push(notes, json_object_get(row));
+        if (json_count_rows(notes) > 0) {
+                output_array(columns, n_columns, notes);
+                (void) putchar('\n');
+        }
+        JSON_EACH (row, rows)
+                if (finding_is_problem(row) && find_cause(rows, row) == row && !is_repeated(rows, row)) {
+                        show_cause(rows, row);
+                        n_causes++;
+                }
+        if (n_causes > 0)
+                (void) printf("%zu problem%s\n", n_causes, n_causes == 1 ? "" : "s");
+        else
+                (void) printf("No problems in %zu check%s.\n", n, n == 1 ? "" : "s");
+}
+
+/* --- the commands */
 
 void show_doctor(Cli *c, json_object *data)
 {
@@ -62,9 +153,10 @@ void show_doctor(Cli *c, json_object *data)
         };
         size_t n = json_object_is_type(data, json_type_array) ? json_object_array_length(data) : 0, n_problems = 0;
 
-        if (output_is_for_people() && !args_get_bool(&c->args, "full") &&
-            show_if_well(columns, ELEMENTSOF(columns), data))
+        if (output_is_for_people() && !args_get_bool(&c->args, "full")) {
+                show_briefly(columns, ELEMENTSOF(columns), data);
                 return;
+        }
         output_array(columns, ELEMENTSOF(columns), data);
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_object_array_get_idx(data, i);

@@ -13,7 +13,8 @@ static const Param doctor_params[] = {
           .type = PARAM_BOOLEAN,
           .flags = PARAM_LOCAL,
           .text = "Check all nodes, and compare their clocks, versions and storages." },
-        P_FULL("On a terminal: list all checks even if there is no problem."),
+        P_FULL("On a terminal: list all checks, not only the problems."),
+        { .name = "human", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "Print as on a terminal." },
         P_NODE_END,
 };
 

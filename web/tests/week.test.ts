@@ -104,6 +104,9 @@ test('Friday: a node is lost', async ({ page }) => {
   await see(rowWith(region(page, 'Guests'), 'vm:web'), /^n[12]$/);
   await see(row(page, 'n3'), 'Lost');
   await act(page, 'n3', 'Confirm that n3 is off', { 'Type n3 to confirm': 'n3' });
+  await press(link(page, /^Storage/));
+  await see(problems(page), 'n3 is offline: web was restarted; wiki was not restarted');
+  await checkThemes(page, 'lost-node');
   await press(link(page, 'Guests'));
   await see(problems(page), 'The guests of n3 are not in this list');
   await button(page, 'Start on another node').waitFor();

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest is affected if its configuration refers to the storage, and it is on the node that has the problem. */
+/* A guest is affected if its configuration refers to the storage, and it is on the node that has the problem. A node
+ * that is offline affects all guests that it had. */
 #include "core/doctor/affects.h"
 
 #include <errno.h>
 
 #include "base/log.h"
+#include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/doctor/doctor.h"
 #include "core/guest/guest.h"
+#include "core/guest/stranded.h"
+#include "core/ha/failover/problems.h"
 #include "wire/json-rows.h"
 
 static const char *storage_in_trouble(const Core *c, json_object *row)
@@ -32,6 +36,55 @@ static int add_to_row(const Core *c, const Inventory *guests, json_object *row)
         return r;
 }
 
+static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
+{
+        static const char *const names[] = {
+                [FATE_RESTARTED] = "restarted", [FATE_WAITING] = "waiting", [FATE_STRANDED] = "stranded"
+        };
+        AUTO_JSON *row = guest_to_summary(g);
+
+        return row ? json_add_string(row, "fate", names[fate]) ?: json_push(affects, TAKE(row)) : -ENOMEM;
+}
+
+static int add_resource(void *affects, const char *id, const char *name, const char *node, enum guest_fate fate)
+{
+        return add_fate(affects, &(Guest) { .id = (char *) id, .name = (char *) name, .node = (char *) node }, fate);
+}
+
+/* NULL if a record can't be read: a part of the list would pass for the whole. */
+static json_object *list_fates(Job *j, const char *lost)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *affects = json_object_new_array();
+        AUTO(inventory_deinit) Inventory others = { 0 };
+
+        if (!affects || job_ha_each_fate(j, lost, add_resource, affects, &ignored) < 0 ||
+            job_stranded_collect(j, &others, &ignored) < 0 || job_read_configs(j, lost, &others, &ignored) < 0)
+                return NULL;
+        INVENTORY_EACH (g, &others)
+                if (str_eq(g->node, lost) && !g->is_template && !json_find_row(affects, "guest", g->id) &&
+                    add_fate(affects, g, FATE_STRANDED) < 0)
+                        return NULL;
+        return TAKE(affects);
+}
+
+/* Each node reports the same offline ones. Without quorum, this node is the one that is away, and its records are old.
+ */
+static void add_to_offline_nodes(Job *j, json_object *rows)
+{
+        AUTO_JSON *known = json_object_new_object();
+
+        JSON_EACH (row, rows) {
+                const char *lost = json_get_string(row, "member");
+
+                if (!lost || !str_eq(json_get_string(row, "code"), "NODE_OFFLINE") ||
+                    !membership_is_quorate(job_get_core(j)->members))
+                        continue;
+                if (json_get(known, lost) || json_add_new(known, lost, list_fates(j, lost)) >= 0)
+                        (void) json_add(row, "affects", json_object_get(json_get(known, lost)));
+        }
+}
+
 static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_error *err)
 {
         json_object *rows = json_get(answer, "checks") ? json_get(answer, "checks") : answer;
@@ -39,6 +92,7 @@ static int affects_run(Job *j, void *answer, json_object **ret, struct storaged_
         bool is_read = false;
         const Core *c = job_get_core(j);
 
+        add_to_offline_nodes(j, rows);
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i);
 

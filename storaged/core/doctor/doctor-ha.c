@@ -1,10 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
+#include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
 #include "core/ha/failover/outlook.h"
 #include "core/ha/store/store.h"
 #include "wire/json-rows.h"
+
+static const char *find_offline_node(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_online)
+                        return m->name;
+        return NULL;
+}
 
 static void report_failure(Doctor *d, json_object *failure)
 {
@@ -24,6 +36,9 @@ static void report_failure(Doctor *d, json_object *failure)
         doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
                    "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
                    json_get_string(first, "reason") ?: "no node can take it");
+        if (str_eq(json_get_string(first, "reason"), HA_OUTLOOK_NO_QUORUM)) /* a missing vote is its cause */
+                (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
+                                       find_offline_node(d->core));
 }
 
 static int report_outlook(Doctor *d, struct storaged_error *err)

@@ -17,7 +17,7 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-static int collect(Job *j, Inventory *ret, struct storaged_error *err)
+int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory all = { 0 };
@@ -44,7 +44,7 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? collect(j, &guests, err) : error_oom(err);
+        int r = rows ? job_stranded_collect(j, &guests, err) : error_oom(err);
 
         (void) data;
         if (r < 0)
@@ -163,7 +163,7 @@ int job_stranded_start(Job *j, const char *name, struct storaged_error *err)
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(domain_deinit) Domain here = { 0 };
         AUTO_JSON *record = NULL;
-        int r = membership_check_quorum(job_get_core(j)->members, err) ?: collect(j, &guests, err);
+        int r = membership_check_quorum(job_get_core(j)->members, err) ?: job_stranded_collect(j, &guests, err);
         const Guest *g = r < 0 ? NULL : inventory_find_named(&guests, name);
 
         if (g && g->uuid)

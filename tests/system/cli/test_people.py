@@ -173,7 +173,8 @@ class People(DaemonTest):
         self.assertEqual(len(self.terminal("doctor", "--full")), len(piped))
         with open(self.d.config, "a", encoding="utf-8") as f:
             f.write("\ndir: broken\n\tcontent images\n")
-        self.assertIn("What to do:", self.terminal("doctor", rc=1))
+        self.assertIn("What to do:", self.terminal("doctor", "--full", rc=1))
+        self.assertRegex("\n".join(self.terminal("doctor", rc=1)), r"error \w+ broken on .*\n  What to do: ")
 
     def test_nouns_and_their_old_spellings(self):
         self.d.pvesm("volume", "add", "st", "100", "", "1M", "--format", "qcow2")

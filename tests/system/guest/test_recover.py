@@ -59,6 +59,7 @@ class Recover(LibvirtCase):
         self.n1.wait_unlocked()
         self.n1.lose_power()
         self.wait(lambda: self.n2.d.get("/cluster/guests/stranded"), "it is listed")
+        self.assertIn("Not restarted: web\n", self.n2.d.pvesm("doctor", "--human", check=False).out)
         self.assertIn("3600", self.n2.d.pvesm("guest", "recover", "web", check=False).err)
         self.assertFalse(self.n2.has("web"))
 

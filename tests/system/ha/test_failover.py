@@ -80,6 +80,12 @@ class Faults(Case):
             self.assertEqual(times, sorted(times), log)
         self.assertIn(("HA_FAILOVER", "n3"), self.problems(self.n1))
         self.wait_within(lambda: ("ha-failover", "n3") in self.alarms(self.n1), "the alarm is raised", 20)
+        os.makedirs(f"{self.n1.pve}/nodes/n3/qemu-server", exist_ok=True)
+        Path(self.n1.pve, "nodes/n3/qemu-server/900.conf").write_text("name: wiki\n", "ascii")
+        told = self.n1.d.pvesm("doctor", "--all", "--human", check=False).out
+        self.assertRegex(told, r"(?m)^warning NODE_OFFLINE n3: .*\n  Restarted: (db, web|web, db)\n  Not restarted: wiki\n  What to do: ")
+        self.assertEqual((told.count("NODE_OFFLINE"), told.count("\n  warning HA_FAILOVER"), told.count("NODE_UNREACHABLE")), (1, 1, 0), told)
+        self.assertNotRegex(told, r"(?m)^warning HA_FAIL")
 
         self.n3.power_on()
         self.wait_up(self.n3)

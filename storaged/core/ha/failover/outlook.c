@@ -34,7 +34,7 @@ static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool h
         const char *detail = fate->status.reason == HA_REASON_UNFIT
                                      ? ha_view_get_error(o->view, fate->resource, fate->status)
                                      : NULL;
-        char why[384] = "the other nodes would have no quorum";
+        char why[384] = HA_OUTLOOK_NO_QUORUM;
 
         if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
                 (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",

@@ -204,3 +204,36 @@ void problems_of_ha(Problems *list)
                 for (size_t i = 0; i < ELEMENTSOF(alarms); i++)
                         problem_undecided(list, alarms[i], NULL);
 }
+
+static bool was_rescued_from(const HaView *v, const HaRecord *r, const char *lost)
+{
+        const HaNodeRecord *n =
+                r->rescued_fence > 0 && r->rescued_from != HA_NONE ? &v->store.nodes[r->rescued_from] : NULL;
+
+        return n && n->state == HA_NODE_DOWN && n->fences == r->rescued_fence &&
+               str_eq(v->store.policy.nodes[r->rescued_from], lost);
+}
+
+int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        int r = ha_is_used(job_get_core(j)) ? job_ha_view_load(j, &v, err) : 0;
+
+        for (int i = 0; r >= 0 && i < v.store.policy.n_resources; i++) {
+                const HaSection *section = v.store.policy.resources[i].section;
+                const HaRecord *record = &v.store.records[i];
+                const char *owner = record->owner == HA_NONE ? NULL : v.store.policy.nodes[record->owner];
+                enum guest_fate fate =
+                        v.store.mode == HA_ARMED && record->state != HA_STATE_ERROR ? FATE_WAITING : FATE_STRANDED;
+                const HaReportRow *row;
+
+                if (!owner || section->request != HA_REQUEST_STARTED ||
+                    !(str_eq(owner, lost) || was_rescued_from(&v, record, lost)))
+                        continue;
+                row = ha_node_report_find(&v.reports[record->owner], section->id);
+                if (row && row->is_running && v.node_facts[record->owner].is_member)
+                        fate = FATE_RESTARTED;
+                r = fn(userdata, strchr(section->id, ':') + 1, ha_resource_get_name(section), owner, fate);
+        }
+        return r;
+}

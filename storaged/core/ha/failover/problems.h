@@ -1,7 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What is wrong with the nodes and resources of HA at the moment. */
+#include "core/job/job.h"
 #include "core/problem/problem.h"
 
 /* A check of problem/problem.h. It waits for the cluster directory, if HA is used. */
 void problems_of_ha(Problems *list);
+
+enum guest_fate {
+        FATE_RESTARTED, /* it runs on another node */
+        FATE_WAITING,   /* HA should restart it, and has not yet */
+        FATE_STRANDED,  /* nothing restarts it */
+};
+
+/* `id`: of the resource, without its type. */
+typedef int (*guest_fate_fn)(void *userdata, const char *id, const char *name, const char *node, enum guest_fate fate);
+/* Calls `fn` for each resource that should run, and that the offline node had when it was lost. */
+int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata, struct storaged_error *err);

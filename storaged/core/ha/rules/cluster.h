@@ -112,12 +112,14 @@ typedef struct HaRecord {
         uint64_t number;
         uint64_t order; /* changes whenever the owner has something new to do; its report repeats it */
         enum ha_state state;
-        int owner;      /* like the other nodes here, HA_NONE if it is no longer in the cluster */
-        int target;     /* of a move. In `fence`: of a migration, so the guest may run there */
-        int wish;       /* where a command sends it, until that move begins */
-        int home;       /* the node that it left for maintenance */
-        uint64_t boots; /* the owner's, when the order was given: a start order ends with that boot */
-        int origin;     /* the node from which it has failed over, until it runs again */
+        int owner;              /* like the other nodes here, HA_NONE if it is no longer in the cluster */
+        int target;             /* of a move. In `fence`: of a migration, so the guest may run there */
+        int wish;               /* where a command sends it, until that move begins */
+        int home;               /* the node that it left for maintenance */
+        uint64_t boots;         /* the owner's, when the order was given: a start order ends with that boot */
+        int origin;             /* the node from which it has failed over, until it runs again */
+        int rescued_from;       /* the same, but it stays. Only for display, and valid with: */
+        uint64_t rescued_fence; /* `fences` of that node at the time; 0: it has never failed over */
         /* Until it runs again, what its last node may have failed to publish: see KnownLayers in guest/newest.h. */
         uint64_t published_s, lost_s;
         HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */

@@ -135,6 +135,8 @@ static void recover(HaRound *round, int i, enum ha_request request)
         ha_round_act(round, (HaAction) { HA_ACTION_RECOVERED, choice.node, i });
         if (request == HA_REQUEST_STARTED) {
                 r->origin = r->origin == HA_NONE ? r->owner : r->origin;
+                r->rescued_from = r->owner;
+                r->rescued_fence = r->owner == HA_NONE ? 0 : round->d->nodes[r->owner].fences;
                 queue_start(round, i, choice.node);
         } else {
                 ha_round_enter(round, i, HA_STATE_STOPPED, choice.node);

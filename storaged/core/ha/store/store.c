@@ -26,7 +26,7 @@ typedef struct StoredNode {
 
 typedef struct StoredRecord {
         HaRecord r;
-        char *owner, *target, *wish, *home, *origin;
+        char *owner, *target, *wish, *home, *origin, *rescued_from;
         StrList tried, lacking;
 } StoredRecord;
 
@@ -61,6 +61,8 @@ static const JsonField record_fields[] = {
         JSON_STRING(StoredRecord, wish, "wish"),
         JSON_STRING(StoredRecord, home, "home"),
         JSON_STRING(StoredRecord, origin, "origin"),
+        JSON_STRING(StoredRecord, rescued_from, "rescued-from"),
+        JSON_UINT(StoredRecord, r.rescued_fence, "rescued-fence"),
         JSON_UINT(StoredRecord, r.published_s, "published"),
         JSON_UINT(StoredRecord, r.lost_s, "lost"),
         JSON_UINT(StoredRecord, r.boots, "boots"),
@@ -153,6 +155,7 @@ static int load_record(const Paths *p, const HaStore *s, const char *name, HaRec
                 record->wish = find_node(s, stored.wish);
                 record->home = find_node(s, stored.home);
                 record->origin = find_node(s, stored.origin);
+                record->rescued_from = find_node(s, stored.rescued_from);
                 for (size_t i = 0; i < stored.tried.n; i++)
                         record->tried |= ha_node_bit(find_node(s, stored.tried.items[i]));
                 for (size_t i = 0; i < stored.lacking.n; i++)
@@ -401,7 +404,8 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
                                 .target = get_node(s, record->target),
                                 .wish = get_node(s, record->wish),
                                 .home = get_node(s, record->home),
-                                .origin = get_node(s, record->origin) };
+                                .origin = get_node(s, record->origin),
+                                .rescued_from = record->rescued_fence > 0 ? get_node(s, record->rescued_from) : NULL };
 
         HA_EACH_NODE (node, record->tried)
                 if (strlist_adds(&tried, s->names.items[node]) < 0 ||

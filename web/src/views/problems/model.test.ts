@@ -4,6 +4,7 @@ import type { Alarm, Problem, StorageStatus } from '../../api/types';
 import type { Health } from '../ceph/types';
 import { groupStorages } from '../storages/model';
 import { withCeph } from './ceph';
+import { foldLostNodes } from './lost-nodes';
 import { listTroubles, troublesOfDoctor } from './model';
 
 const problem = (code: string, more: Partial<Problem>): Problem => ({
@@ -39,6 +40,32 @@ test('a lost node stands once, however many report it', () => {
   const reports = ['n1', 'n2'].map((node) => problem('NODE_OFFLINE', { node, member: 'n3' }));
   expect(listTroubles([], reports, [])).toMatchObject([
     { title: 'n3 is offline', action: { to: '/nodes/n3' } },
+  ]);
+});
+
+test('a lost node is one row that names its guests', () => {
+  const guest = (name: string, fate: 'restarted' | 'stranded') => ({
+    vmid: 0,
+    node: 'n1',
+    type: 'qemu' as const,
+    name,
+    fate,
+  });
+  const affects = [guest('wiki', 'stranded'), guest('shop', 'restarted'), guest('web01', 'restarted')];
+  const problems = [
+    problem('NODE_FENCED', { member: 'n3', alarm: 'fenced', summary: 'n3 is fenced' }),
+    problem('NODE_OFFLINE', { member: 'n3', alarm: 'offline', affects }),
+    problem('NODE_STILL_FENCED', { member: 'n2' }),
+  ];
+  expect(
+    foldLostNodes(listTroubles([], problems, [alarm('fenced'), alarm('offline')]), problems),
+  ).toMatchObject([
+    {
+      title: 'n3 is offline: shop and web01 were restarted; wiki was not restarted',
+      detail: 'n3 is fenced.',
+      alarms: [{ id: 'offline' }, { id: 'fenced' }],
+    },
+    { title: 'NODE_STILL_FENCED' },
   ]);
 });
 

@@ -35,9 +35,9 @@ const FAILURES = ['UNRESPONSIVE', 'INACTIVE', 'BROKEN'];
 export const isProblem = ({ severity }: Problem) => severity === 'error' || severity === 'warning';
 
 const unique = <T>(items: T[]) => [...new Set(items)];
-const few = (names: string[]) =>
+export const few = (names: string[]) =>
   names.length > 5 ? `${names.slice(0, 5).join(', ')} (+${names.length - 5})` : list(names);
-const sentences = (...parts: (string | false | undefined)[]) =>
+export const sentences = (...parts: (string | false | undefined)[]) =>
   parts.flatMap((part) => (part ? part.replace(/(?<![.。])$/, '.') : [])).join(' ');
 const capitalized = (text: string) => text.replace(/^\p{Ll}(?=\p{L}*[ ,])/u, (first) => first.toUpperCase());
 const grouped = (problems: Problem[], keyOf: (problem: Problem) => unknown[]) =>

@@ -6,7 +6,7 @@ import { ErrorNote } from '../../parts/feedback';
 import { Issues } from '../../parts/issues';
 import type { Trouble } from './model';
 import { t } from './texts';
-import { useTroubles } from './use-troubles';
+import { useCauses } from './use-troubles';
 
 async function acknowledgeAll(alarms: Alarm[]) {
   for (const { id } of alarms) await request('POST', path`/cluster/alarms/${id}/acknowledge`);
@@ -14,7 +14,7 @@ async function acknowledgeAll(alarms: Alarm[]) {
 
 /** All problems, or those of one storage. */
 export function Problems({ storage }: { storage?: string }) {
-  const troubles = useTroubles().filter((trouble) => !storage || trouble.storage === storage);
+  const troubles = useCauses(storage);
   const [here] = useLocation();
   const obstacle = useObstacle()({ privilege: 'Sys.Modify', readOnly: true });
   const acknowledge = useChange(acknowledgeAll);

@@ -65,6 +65,24 @@ export const t = catalogue({
     '告警不会通知任何人。',
     'Про тривоги нікого не сповіщають.',
   ],
+  restarted: [
+    { one: '{guests} was restarted', other: '{guests} were restarted' },
+    { one: '{guests} wurde neu gestartet', other: '{guests} wurden neu gestartet' },
+    '{guests} 已重启',
+    'перезапущено {guests}',
+  ],
+  waiting: [
+    { one: '{guests} is waiting for a restart', other: '{guests} are waiting for a restart' },
+    { one: '{guests} wartet auf den Neustart', other: '{guests} warten auf den Neustart' },
+    '{guests} 正在等待重启',
+    'очікується перезапуск {guests}',
+  ],
+  stranded: [
+    { one: '{guests} was not restarted', other: '{guests} were not restarted' },
+    { one: '{guests} wurde nicht neu gestartet', other: '{guests} wurden nicht neu gestartet' },
+    '{guests} 未重启',
+    'не перезапущено {guests}',
+  ],
   holds: [
     { one: '{node} still holds {n} volume of {id}', other: '{node} still holds {n} volumes of {id}' },
     { one: '{node} belegt noch {n} Volume von {id}', other: '{node} belegt noch {n} Volumes von {id}' },

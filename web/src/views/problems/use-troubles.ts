@@ -14,6 +14,7 @@ import type { San } from '../san/types';
 import type { Storage } from '../storages/model';
 import { useStorages } from '../storages/use-storages';
 import { withCeph } from './ceph';
+import { foldLostNodes, isOffline } from './lost-nodes';
 import {
   listTroubles,
   onPage,
@@ -106,9 +107,21 @@ export function useTroubles(): Trouble[] {
   }, [storages, problems, error, alarms, alarmError, san, clusters, findings, doctorError, disabled]);
 }
 
+/** One for each cause, or the troubles of one storage. */
+export function useCauses(storage?: string): Trouble[] {
+  const troubles = useTroubles();
+  const hasLostNode = !storage && troubles.some(({ reports }) => reports.some(isOffline));
+  const { data } = useApi<Problem[]>(
+    hasLostNode ? '/cluster/problems' : undefined,
+    { affects: true },
+    POLLED,
+  );
+  return storage ? troubles.filter((trouble) => trouble.storage === storage) : foldLostNodes(troubles, data);
+}
+
 /** The count beside a view. The first page lists all problems, so it has no `place`. */
 export const countOf = (place?: string) =>
   function useCount(): Attention | undefined {
-    const troubles = useTroubles().filter(({ places }) => !place || places.includes(place));
+    const troubles = useCauses().filter(({ places }) => !place || places.includes(place));
     return troubles[0] && { state: troubles[0].state, count: troubles.length };
   };
