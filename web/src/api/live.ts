@@ -11,7 +11,7 @@ const OPEN_MS = 200;
 const RETRY_MS = 1000;
 const POLL_MS = 5000;
 /** The server sends a ping every 15 s. */
-const SILENCE_MS = 40_000;
+const SILENCE_MS = 20_000;
 
 export const disconnectedSince = createStore<number | undefined>(undefined);
 

@@ -103,6 +103,12 @@ export const t = catalogue({
     'Жоден том не відповідає фільтру',
   ],
   noVolumes: ['No volumes yet', 'Noch keine Volumes', '尚无卷', 'Томів ще немає'],
+  volumesUnknown: [
+    'The volumes cannot be listed while the storage is not active',
+    'Die Volumes lassen sich nicht auflisten, solange der Speicher nicht aktiv ist',
+    '存储未激活时无法列出卷',
+    'Томи неможливо перелічити, доки сховище неактивне',
+  ],
   noneVisible: [
     'Nothing here that you may see',
     'Hier ist nichts, was Sie sehen dürfen',

@@ -142,6 +142,8 @@ function VolumeTable({ site, tab, query: { data, error }, empty }: TableProps) {
         empty={
           count ? (
             <NoMatch title={t('noMatch')} />
+          ) : !site.isWorking ? (
+            <Empty title={t('volumesUnknown')} />
           ) : seesAll ? (
             empty
           ) : (

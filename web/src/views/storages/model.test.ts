@@ -25,6 +25,11 @@ test('the node decides when a storage is full', () => {
   ]);
 });
 
+test('a storage is not green while a node does not know', () => {
+  const [storage] = groupStorages([row('a', 'n1'), row('a', 'n2', { active: 0, state: 'unknown' })]);
+  expect(storage?.condition.state).toBe('pending');
+});
+
 test('a reason is shown without its codes', () => {
   const [storage] = groupStorages([row('a', 'n1', { reason: 'READ_ONLY: one; NO_INODES: two; NFS: three' })]);
   expect(storage?.condition.why).toBe('one; two; NFS: three');

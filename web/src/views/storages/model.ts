@@ -52,7 +52,7 @@ const STATES: Record<StorageStatus['state'], State> = {
   inactive: 'pending',
   unknown: 'pending',
 };
-const WORST_FIRST: State[] = ['failed', 'warning', 'ok', 'pending', 'off'];
+const WORST_FIRST: State[] = ['failed', 'warning', 'pending', 'ok', 'off'];
 
 /** A plugin's reason is a list of "CODE: sentence". */
 const withoutCodes = (reason?: string) => reason?.replace(/(^|; )[A-Z][A-Z_]{4,}: /g, '$1');
