@@ -5,6 +5,9 @@ import { fractionDone, phaseOf, secondsLeft, titleOf } from './model';
 import { taskWord } from './names';
 import type { Task } from './types';
 
+/** These count guests or backups instead of bytes. */
+const COUNTING = ['hafailover', 'migrateall', 'prunebackups'];
+
 export function TaskProgress({ task }: { task: Task }) {
   const left = secondsLeft(task, useNow());
   const done = fractionDone(task);
@@ -17,7 +20,11 @@ export function TaskProgress({ task }: { task: Task }) {
       </span>
       {phase && <span>{phase}</span>}
       <span>{percent(done)}</span>
-      <span className="dim">{sizeOf(task.progress.done, task.progress.total)}</span>
+      <span className="dim">
+        {COUNTING.includes(task.type)
+          ? `${task.progress.done} / ${task.progress.total}`
+          : sizeOf(task.progress.done, task.progress.total)}
+      </span>
       <time className="dim">{left !== undefined && taskWord('left', { time: duration(left) })}</time>
     </div>
   );
