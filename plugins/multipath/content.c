@@ -159,10 +159,10 @@ static void take_result(ContentProbe *p, const Work *w)
         if (w->result == 0 && w->out_len >= sizeof(Content))
                 take_content(&p->content, w);
         else if (w->result == -ETIMEDOUT)
-                (void) snprintf(p->content.reason, sizeof(p->content.reason), "%.40s did not answer within %u s",
+                (void) snprintf(p->content.reason, sizeof(p->content.reason), "%.130s did not answer within %u s",
                                 p->device, PROBE_DEADLINE_MS / 1000);
         else
-                (void) snprintf(p->content.reason, sizeof(p->content.reason), "can't read %.30s: %.40s", p->device,
+                (void) snprintf(p->content.reason, sizeof(p->content.reason), "can't read %.130s: %.40s", p->device,
                                 strerror(-w->result));
 }
 
