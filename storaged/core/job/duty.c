@@ -211,6 +211,14 @@ void duty_cancel(Core *c, const Duty *d)
         s->is_wanted = false;
 }
 
+void duty_hurry(Core *c, const Duty *d)
+{
+        DutyState *s = state_find(c, d, NULL);
+
+        if (s)
+                s->paid_usec = s->begun_usec = now_usec();
+}
+
 void duty_reset_pause(Core *c, const Duty *d)
 {
         DutyState *s = state_find(c, d, NULL);

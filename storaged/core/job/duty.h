@@ -79,6 +79,8 @@ void duty_want(Core *c, const Duty *d, uint64_t usec);
 void duty_begin(Core *c, const Duty *d);
 /* Drops the run that is due. One that is under way continues. */
 void duty_cancel(Core *c, const Duty *d);
+/* For a paced duty, at the end of a run: the next one is urgent, and does not wait. */
+void duty_hurry(Core *c, const Duty *d);
 /* The next pause is the first one again. */
 void duty_reset_pause(Core *c, const Duty *d);
 /* The pause after the last run; 0 if that succeeded, or after duty_reset_pause(). */

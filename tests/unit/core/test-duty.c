@@ -260,6 +260,9 @@ static void a_paced_duty_rests_only_in_a_long_burst(void **state)
         seen.now_usec += 2 * USEC_PER_SEC;
         assert_int_equal(rest_after(&paced, 100), 0);
         assert_int_equal(rest_after(&duty, 60000), 0);
+        assert_int_equal(rest_after(&paced, 60000), 1000);
+        duty_hurry(&play->core, &paced);
+        assert_int_equal(rest_after(&paced, 400), 0);
 }
 
 static void a_delay_and_a_period(void **state)

@@ -397,10 +397,23 @@ static bool has_guard_duties(const Core *c)
                (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
 }
 
+/* The round that finds an order only looks for the guest. The next one starts it. */
+static bool is_about_to_recover(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
+                    r->answered != r->record.order && !r->record.is_queued && r->is_busy && r->step == HA_STEP_WAIT)
+                        return true;
+        return false;
+}
+
 static int run_round(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         Core *c = job_get_core(j);
+        bool is_urgent;
         HaAgent *a;
         int r;
 
@@ -422,10 +435,15 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 r = job_ha_own_node_check_majority(j, &s, err) ?: job_ha_own_node_keep(j, &s, err);
         if (r != -ECANCELED && a->has_answers)
                 drive_all(c, a, r > 0 ? &s : NULL);
+        is_urgent = is_about_to_recover(a);
         duty_want(c, &ha_reach_duty, PERIOD_USEC);
         if (r > 0)
                 r = job_ha_own_node_prune(j, &s, err);
-        return r < 0 || !a->has_joined ? r : write_report(j, a, err);
+        if (r >= 0 && a->has_joined)
+                r = write_report(j, a, err);
+        if (is_urgent)
+                duty_hurry(c, &ha_agent_duty);
+        return r;
 }
 
 /* A guest that no node guards yet may have been started or moved by hand. False if there is none. */
