@@ -8,12 +8,14 @@
 #include <sys/param.h>
 
 #include "base/log.h"
+#include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/guest/definitions.h"
 #include "core/guest/domain.h"
 #include "core/guest/ha-volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "wire/domain-xml.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -303,8 +305,8 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
         return r == -EIO ? 0 : r;
 }
 
-/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "bytes"}}, so only changes
- * are read */
+/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "active", "bytes"}}, so only
+ * changes are read */
 
 void publish_domains_end(Core *c)
 {
@@ -365,13 +367,32 @@ static bool is_just_defined(const Core *c, const char *name)
         return domain_look(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
 }
 
-/* Many nodes may define a guest, also the target of a migration that then fails. Whoever has the record withdraws it.
+static bool has_same_disks(json_object *record, json_object *old)
+{
+        AUTO(domain_disks_deinit) DomainDisks ours = { 0 }, theirs = { 0 };
+
+        if (domain_xml_read_disks(json_get_string(record, "xml") ?: "", &ours) < 0 ||
+            domain_xml_read_disks(json_get_string(old, "xml") ?: "", &theirs) < 0)
+                return false;
+        VEC_EACH (disk, &ours.all) {
+                const DomainDisk *other = domain_disks_find(&theirs, disk->slot);
+
+                if (!other || !str_eq(other->image, disk->image))
+                        return false;
+        }
+        return true;
+}
+
+/*
+ * Many nodes may define a guest, also the target of a migration that then fails, so a mere copy takes nothing over.
+ * Other disks do: the hook learns from the record which node has changed them last.
  */
-static bool may_take_over(const Core *c, const Round *round, json_object *old, json_object *domain)
+static bool may_take_over(const Core *c, const Round *round, json_object *old, json_object *record, json_object *domain)
 {
         const Member *owner = membership_find(c->members, json_get_string(old, "node"));
 
-        return json_get_bool(domain, "running", false) || (round->before && !(owner && owner->is_online));
+        return json_get_bool(domain, "running", false) ||
+               (round->before && (!(owner && owner->is_online) || !has_same_disks(record, old)));
 }
 
 /* Returns the size of the record, or 0 if it is not this node's. */
@@ -392,7 +413,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 r = job_domain_inherit(j, name, err);
         if (json_add_string(row, "uuid", uuid) < 0)
                 return error_oom(err);
-        if (r < 0 || (old && !is_ours(j, old) && !may_take_over(job_get_core(j), round, old, domain)))
+        if (r < 0 || (old && !is_ours(j, old) && !may_take_over(job_get_core(j), round, old, record, domain)))
                 return r;
         if (get_size(record) > room) {
                 json_object_object_del(row, "uuid");
@@ -427,8 +448,12 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
         const bool is_withdrawn =
                 json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
+        const bool is_active = domain_look(job_get_core(j), "run", name).inode != 0;
+        /* Then the record becomes this node's, whichever had it. */
+        const bool has_started =
+                is_active && json_get(known, "uuid") && (bytes == 0 || !json_get_bool(known, "active", false));
 
-        if (is_redefined || is_withdrawn || json_get_uint(known, "beside", 0) != beside)
+        if (is_redefined || is_withdrawn || has_started || json_get_uint(known, "beside", 0) != beside)
                 bytes = publish_changed(j, round, name, row, err);
         else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", NULL }) < 0)
                 return error_oom(err);
@@ -438,13 +463,16 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                 return bytes;
         round->awaits_record |= bytes == 0 && json_get(row, "uuid") && is_just_defined(job_get_core(j), name);
         round->bytes += (uint64_t) bytes;
-        if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0)
+        if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0 ||
+            json_add_bool01(row, "active", is_active) < 0)
                 return error_oom(err);
         return json_add_int(row, "bytes", bytes) < 0 ? error_oom(err) : 0;
 }
 
 static int list_records(Core *c, void *uuids, struct storaged_error *err)
 {
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
         return record_list_names(&c->paths, RECORD_DOMAIN, uuids, err);
 }
 

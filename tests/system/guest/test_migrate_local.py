@@ -106,6 +106,17 @@ class LocalDisks(Migrating):
         self.virsh(self.n1, "undefine", "web")
         wait_until(lambda: owners().get("web") == "n2", "n2 has published it", PATIENCE)
 
+        second = Path(self.tmp, "second.xml")
+        second.write_text(self.virsh(self.n2, "dumpxml", "web").out)
+        self.virsh(self.n1, "define", second)
+        self.add_guest("witness")
+        wait_until(lambda: "witness" in owners(), "n1 has seen its copy", PATIENCE)
+        self.virsh(self.n1, "start", "web")
+        wait_until(lambda: owners().get("web") == "n1", "a start takes it over", PATIENCE)
+        second.write_text(second.read_text().replace(self.n1.root, self.n2.root))
+        self.virsh(self.n2, "define", second)
+        wait_until(lambda: owners().get("web") == "n2", "so do other disks", PATIENCE)
+
     def test_a_shared_disk_on_a_local_base_stays(self):
         self.add_guest("cloud", fmt="qcow2")
         run("truncate", "-s", "16M", base := self.tmp + "/jammy.img")
