@@ -10,6 +10,7 @@
 #include "wire/json-build.h"
 
 #define NAME_SIZE 128
+#define PUBLISH_S 30 /* by then a node has published what it has defined */
 
 static const char *make_name(const char *uuid, const char *node, char ret[static NAME_SIZE])
 {
@@ -35,6 +36,25 @@ static bool applies(const Core *c, json_object *note)
         return file.inode != 0 && file.mtime_ns / 1000 / USEC_PER_SEC <= json_get_uint(note, "time", 0);
 }
 
+/* Whether another node still has the guest: the recovery may have been undone. 1 or 0; -EAGAIN if it is too early. */
+static int has_successor(Job *j, json_object *note, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && strlist_adds(&nodes, m->name) < 0)
+                        return error_oom(err);
+        r = job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err);
+        if (r < 0 || nodes.n > 0)
+                return r < 0 ? r : 1;
+        if (json_get_uint(note, "time", 0) + PUBLISH_S > clock_usec(CLOCK_REALTIME) / USEC_PER_SEC)
+                return error_set(err, -EAGAIN, "%s", strerror(EAGAIN));
+        return 0;
+}
+
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* then it gets no lease either */
@@ -46,6 +66,8 @@ int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
         if (!note || !applies(c, note))
                 return 0;
         duty_want(c, &superseded_duty, 0);
+        if (has_successor(j, note, &ignored) == 0)
+                return 0;
         return error_set(err, -ESTALE, "it was recovered on node %s, so this definition is outdated: migrate it back",
                          json_get_string(note, "to"));
 }
@@ -54,8 +76,10 @@ static int undefine(Job *j, json_object *note, struct storaged_error *err)
 {
         const char *name = json_get_string(note, "name");
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = applies(job_get_core(j), note) ? job_domain_get(j, name, &d, err) : 0;
+        int r = applies(job_get_core(j), note) ? has_successor(j, note, err) : 0;
 
+        if (r > 0)
+                r = job_domain_get(j, name, &d, err);
         if (r < 0 || !str_eq(d.uuid, json_get_string(note, "uuid")))
                 return r;
         r = job_definition_set_aside(j, "recovered", name, err);

@@ -8,7 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from halibvirt import LibvirtCase
-from harness import main
+from harness import main, wait_until
 
 
 class Recover(LibvirtCase):
@@ -51,6 +51,19 @@ class Recover(LibvirtCase):
         self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
         self.assertFalse(self.n1.runs("web"))
         self.assertEqual(published()["node"], "n2")
+
+    def test_the_last_definition_stays_if_the_recovery_was_undone(self):
+        records = Path(self.n2.pve, "priv/storaged")
+        self.wait(lambda: all(any(records.glob(kind + "/*")) for kind in ("domains", "definitions")), "it is published")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.d.pvesm("guest", "recover", "web", check=False).rc == 0, "n1 counts as gone")
+        self.n2.virsh("destroy", "web")
+        self.n2.virsh("undefine", "web")
+        self.wait(lambda: not any('"web"' in path.read_text() for path in records.glob("definitions/n2.json")), "n2 has published that")
+        self.n1.power_on()
+        wait_until(lambda: not any(records.glob("superseded/*")), "n1 has dropped the note", 120, 0.5)
+        self.n1.virsh("start", "web")
 
     def test_a_missing_lease_does_not_prove_that_its_node_is_off(self):
         self.n2.d.stop()
