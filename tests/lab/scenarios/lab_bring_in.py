@@ -66,7 +66,7 @@ class BringIn(HaWords, LabCase):
         self.join(2)
         self.on_lun(1, (1, 2), f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
         self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)
-        self.begin()
+        self.begin(watchdog_s=30)  # for that token
         for folder in "OVMF", "qemu/firmware":
             shutil.copytree(f"/usr/share/{folder}", f"{self.lab.share}/libvirt/usr/share/{folder}")
         libvirt.up(self.lab)
