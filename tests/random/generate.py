@@ -10,11 +10,12 @@ import operations as ops
 from history import FLAGS, LAYOUTS, OWNERS, History, Step
 from holds import ByTool
 
-VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight}
+VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
 SERVICES = ("storaged", "storaged", "libvirtd", "libvirtd", "clusterfs", "corosync")
 LASTING = ("start", "plug", "new-id", "save", "autostart", "overlay", "commit", "deep-commit", "backup")  # they need no hold
 PASSING = ("restart", "stall")  # faults that end with their step
-PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off: "power-cut", ops.stopped: "stop"}
+PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off: "power-cut", ops.stopped: "stop",
+                ops.has_local_disk: "move b to=own"}
 STEPS_FOR_ONE = 20  # enough steps that one applies
 
 
@@ -39,7 +40,7 @@ def seeded(seed, count, is_lab=False):
     """Half of the verbs are off, so that the others meet more often. A step that does not apply when its turn comes is skipped."""
     rng = random.Random(seed)
     world = world_of(rng, OWNERS, is_lab)
-    names = [name for name, verb in VERBS.items() if world.owner in verb.owners and (rng.random() < 0.5 or name in ("start", "stop"))]
+    names = [name for name, verb in VERBS.items() if verb.weight and world.owner in verb.owners and (rng.random() < 0.5 or name in ("start", "stop"))]
     weights = [VERBS[name].weight for name in names]
     steps = [Step("end") if rng.random() < 0.2 else random_step(rng, rng.choices(names, weights)[0]) for _ in range(count * STEPS_FOR_ONE)]
     return world.with_steps(steps)

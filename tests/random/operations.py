@@ -30,7 +30,7 @@ class Verb:
     is_atomic: bool = False  # if it fails, nothing has changed
     is_fault: bool = False
     owners: tuple = ("qemu", "libvirt", "pve")
-    weight: float = 1  # in seeded histories; higher if it rarely applies; 0: only in written ones, and in the year
+    weight: float = 1  # in seeded histories; higher if it rarely applies; 0: in none, and in pairs only if it can crash or is a fault
     routes: tuple = ()  # the ends of those that it reaches
 
     def applies(self, w, step):
@@ -92,6 +92,10 @@ def has_disk(w, step):
     return step.disk in w.disks and step.disk in w.guest.volumes and not (step.there and storage_of(w.guest.volumes[step.disk]) == "own")
 
 
+def has_local_disk(w, step):
+    return w.has_local_disk()
+
+
 def no_overlay(w, step):
     """Below an overlay, the volume lacks the newest data."""
     return not w.overlays
@@ -144,7 +148,7 @@ def migrate(w, step, hold):
     w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options)
 
 
-@verb(running, unlocked, without_ha, lambda w, step: w.has_local_disk(), owners=LIBVIRT, hold=ByManager, points=("ticket.", "migration."),
+@verb(running, unlocked, without_ha, has_local_disk, owners=LIBVIRT, hold=ByManager, points=("ticket.", "migration."),
       is_atomic=True, weight=0)
 def migrate_local(w, step, hold):
     w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options + " --with-local-disks")
