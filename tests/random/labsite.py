@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A site in the lab: three kernels with DLM, and a thin LVM storage on each of two LUNs. It has the methods of namespaces.py.
+"""A site in the lab: three kernels, and a thin LVM storage on each of two LUNs. It has the methods of namespaces.py.
 
 The checks read the array's files and find the volumes by LVM's metadata, so they take no lock and activate nothing.
 """
@@ -20,6 +20,7 @@ from model import SECTOR
 from namespaces import NODES
 
 LUNS = {"one": 1, "two": 2}
+LOCKING = os.environ.get("LOCKING", "none")
 SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
 
@@ -43,7 +44,7 @@ class LabSite:
 
     def up(self):
         self.lab.own()
-        self.command("up", "--nodes", "3", "--luns", "2", "--size", "4096", "--lock", "dlm", "--storaged")
+        self.command("up", "--nodes", "3", "--luns", "2", "--size", "4096", "--lock", LOCKING, "--cluster", "--storaged")
         with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
             assert libc.setns(network.fileno(), 0) == 0
         kit.make_firmware(self.lab.share, self.spacing, ticks=3)  # a faster guest would leave its node no time
@@ -52,7 +53,7 @@ class LabSite:
         for n in NODES:
             self.prepare(n)
         for name, lun in LUNS.items():
-            self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking dlm && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
+            self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking {LOCKING} && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
 
     def prepare(self, n):
         self.must(n, "mkdir -p /run/lock/qemu-server /run/qemu-server")
