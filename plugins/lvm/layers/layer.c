@@ -101,6 +101,21 @@ void layer_trim(Lvm *l, const char *name, uint64_t spare)
 
 /* --- the image */
 
+uint64_t layer_get_table_bytes(const Lvm *l, const char *name)
+{
+        ImageInfo image;
+
+        return places_read_header(l, NULL, name, &image) == 0 ? image.cluster_bytes : SHARE_TABLE_BYTES;
+}
+
+void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX])
+{
+        (void) snprintf(ret, PATH_MAX,
+                        "json:{\"driver\":\"qcow2\",%s\"l2-cache-entry-size\":%" PRIu64
+                        ",\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/%s\"}}",
+                        is_alone ? "\"backing\":null," : "", layer_get_table_bytes(l, name), l->vg, name);
+}
+
 /* Only for a new image. Without its backing file, a discard changes nothing but that QEMU allocates the table. */
 static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storaged_error *err)
 {

@@ -26,6 +26,13 @@ int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* thin_trim() for an operation that has succeeded anyway, so a failure is only logged. */
 void layer_trim(Lvm *l, const char *name, uint64_t spare);
 
+/*
+ * The l2-cache-entry-size for a qemu-img that scans the image. By default it reads the tables of a large one in pieces
+ * of 4 KiB, one at a time.
+ */
+uint64_t layer_get_table_bytes(const Lvm *l, const char *name);
+/* The image with that option, as a file name for qemu-img. `is_alone`: without its backing file. */
+void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX]);
 /* Writes an empty image to an active LV; a large thin one has its L2 tables. `backing`: another LV, or "". */
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
 /* Makes an overlay that nobody has open show its backing file. Its clusters leak, and its bitmaps end. */

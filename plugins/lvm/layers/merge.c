@@ -30,7 +30,7 @@ typedef int (*CopyFn)(const Merge *m, const char *child, STORAGED_ERR);
 /* Each write is flushed, because qemu-img changes the header before it flushes its tables. */
 static int run_rebase(const Merge *m, const char *child, struct storaged_error *err)
 {
-        char limit[80], image[2 * LVM_NAME_MAX + 192], onto[PATH_MAX] = "";
+        char limit[80], image[PATH_MAX], onto[PATH_MAX] = "";
         const char *format = m->snapshot->on[0] ? "-Fqcow2" : "--";
         const char *const argv[] = { "qemu-img", "rebase",       "-p",       "-t",  "directsync",
                                      "-T",       "none",         "--object", limit, "-b",
@@ -41,8 +41,9 @@ static int run_rebase(const Merge *m, const char *child, struct storaged_error *
         (void) snprintf(limit, sizeof(limit), "throttle-group,id=limit,x-bps-write=%" PRIu64, layer_get_rate(l));
         (void) snprintf(image, sizeof(image),
                         "driver=qcow2,detect-zeroes=on,file.driver=throttle,file.throttle-group=limit,"
-                        "file.file.driver=host_device,file.file.filename=/dev/%s/%s",
-                        l->vg, child);
+                        "file.file.driver=host_device,file.file.filename=/dev/%s/%s,"
+                        "l2-cache-entry-size=%" PRIu64 ",backing.l2-cache-entry-size=%" PRIu64,
+                        l->vg, child, layer_get_table_bytes(l, child), layer_get_table_bytes(l, m->snapshot->lv));
         r = r ?: layer_copy(l, argv, "detach from its snapshot", child, err);
         r = r ?: lvm_fault(l, "merge.pulled", err);
         /* Through a filter it can't resolve the bare name. */
@@ -51,14 +52,15 @@ static int run_rebase(const Merge *m, const char *child, struct storaged_error *
 
 static int run_commit(const Merge *m, const char *child, struct storaged_error *err)
 {
-        char path[PATH_MAX], rate[32];
-        const char *const argv[] = { "qemu-img", "commit", "-p", "-d",    "-t", "none",
-                                     "-r",       rate,     "-f", "qcow2", path, NULL };
+        char image[PATH_MAX], rate[32];
+        const char *const argv[] = { "qemu-img", "commit", "-p", "-d",    "-t",  "none",
+                                     "-r",       rate,     "-f", "qcow2", image, NULL };
         Lvm *l = m->l;
-        int r = lvm_device_path(l, child, path, sizeof(path), err);
+        int r;
 
+        layer_name_for_scan(l, child, false, image);
         (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
-        r = r ?: layer_change(l, m->snapshot->lv, err, "--addtag " DELETING_TAG);
+        r = layer_change(l, m->snapshot->lv, err, "--addtag " DELETING_TAG);
         r = r ?: lvm_fault(l, "merge.tagged", err);
         return r ?: layer_copy(l, argv, "merge", child, err);
 }

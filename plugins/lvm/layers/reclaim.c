@@ -20,7 +20,7 @@
 /* With discard-no-unref, which Proxmox VE sets, freed clusters keep their reference. Only the tables show them. */
 static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_error *err)
 {
-        char image[2 * LVM_NAME_MAX + 96];
+        char image[PATH_MAX];
         const char *const argv[] = { "qemu-img", "measure",     "--output=json", "-O", "qcow2",
                                      "-o",       LAYER_OPTIONS, image,           NULL };
         const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
@@ -29,7 +29,7 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         uint64_t bytes;
         int r;
 
-        (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, k->lv);
+        layer_name_for_scan(l, k->lv, true, image);
         r = l->host->proc_run(l->host->handle, &proc, &result, err);
         if (r < 0)
                 return r;
@@ -50,8 +50,9 @@ static int run_convert(Lvm *l, const Link *k, const char *copy, struct storaged_
                                      "-T",       "none",    "-r", rate,    "--bitmaps", "--skip-broken-bitmaps",
                                      "-f",       "qcow2",   "-O", "qcow2", below,       from,
                                      to,         NULL };
-        int r = lvm_device_path(l, k->lv, from, sizeof(from), err) ?: lvm_device_path(l, copy, to, sizeof(to), err);
+        int r = lvm_device_path(l, copy, to, sizeof(to), err);
 
+        layer_name_for_scan(l, k->lv, false, from);
         (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
         if (k->on[0])
                 (void) snprintf(below, sizeof(below), "-B%s", k->on);

@@ -69,6 +69,7 @@ static int check_tables(const uint8_t *h, uint32_t cluster_bits, ImageInfo *info
                         return -EBADMSG;
                 end = e > end ? e : end;
         }
+        info->cluster_bytes = cluster;
         info->l1_offset = be64(h + 40);
         info->l1_bytes = l1;
         info->n_snapshots = be32(h + 60);

@@ -32,6 +32,7 @@ typedef struct ImageInfo {
         char data_file[IMAGE_BACKING_MAX];     /* as in the header; "" also if it is too long */
         uint32_t n_snapshots;                  /* inside the image */
         uint64_t snapshots_offset;
+        uint64_t cluster_bytes;       /* qcow2 */
         uint64_t l1_offset, l1_bytes; /* qcow2: the table that leads to all of its present data */
         uint64_t metadata_end;        /* the file must be at least this long */
         bool has_data_file;           /* the header names another file for the guest's data */

@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import main, wait_until
 from labsnapshot import Blockdev, Domain, Drive, SnapshotCase
 from labthin import GUEST, PATIENCE
+from labkit import san
 
 
 class Sparse(Domain):
@@ -502,6 +503,18 @@ class Stopped(SnapshotCase):
         self.run_on(1, f"for name in $(seq 9); do qemu-img bitmap --add {disk} $name; done")
         info = self.run_on(1, f"pvesm snapshot add {volume} second; pvesm activate {volume}; qemu-img info {disk}")
         self.assertEqual((len(re.findall(r"^ *name: ", info, re.M)), "in-use" in info), (12, False))
+
+    def test_a_merge_reads_whole_tables(self):
+        """A layer has 1024 of them, or 32768 pieces of QEMU's default size."""
+        volume, disk = self.alloc(1, 956, "1T"), "/dev/ibm/vm-956-disk-0.qcow2"
+        self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}")
+        self.run_on(1, f"V={volume}; pvesm snapshot add $V first; pvesm activate $V; qemu-io -c 'write -P 3 600G 4k' {disk}")
+        reads = f"cat /sys/block/$(basename $(realpath {san.device(1)}))/stat"
+        before, after = (int(self.run_on(1, f"{command} > /dev/null; {reads}").split()[0])
+                         for command in ("true", f"pvesm snapshot remove {volume} first"))
+        self.tell("after", f"{after - before} reads")
+        self.assertIn(after - before, range(1024, 16384))
+        self.run_on(1, f"pvesm activate {volume}; qemu-io -r -c 'read -P 3 600G 4k' {disk}")
 
     def test_an_activation_gathers_the_bitmaps_that_a_live_snapshot_has_left(self):
         volume, disk, lower = self.alloc(1, 951, "64M"), "/dev/ibm/vm-951-disk-0.qcow2", "/dev/ibm/snap_vm-951-disk-0_first.qcow2"
