@@ -28,6 +28,11 @@ uint64_t thin_limit(const Lvm *l, const VgLv *lv)
         return MAX(lv->bytes, lvm_round_up(l, lvm_qcow2_bytes(strtoull(tag + strlen(LVM_SIZE_TAG), NULL, 10))));
 }
 
+uint64_t thin_reserve_max(const Lvm *l)
+{
+        return l->state.bytes / 100 * RESERVE_PERCENT_MAX;
+}
+
 uint64_t thin_reserve(const Lvm *l)
 {
         uint64_t sum = 0;
@@ -35,7 +40,7 @@ uint64_t thin_reserve(const Lvm *l)
         for (const VgLv *lv = l->state.lvs; lv && lv < l->state.lvs + l->state.n_lvs; lv++)
                 if (str_skip(lv->name, "vm-"))
                         sum += MIN(l->thin_step, thin_limit(l, lv) - lv->bytes);
-        return MIN(sum, l->state.bytes / 100 * RESERVE_PERCENT_MAX);
+        return MIN(sum, thin_reserve_max(l));
 }
 
 uint64_t thin_free_for_guests(const Lvm *l)

@@ -13,6 +13,8 @@ static inline bool thin_is(const VgLv *lv)
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
 /* The free bytes that only running guests and merges may take. */
 uint64_t thin_reserve(const Lvm *l);
+/* The most that this can be, whichever volumes the group has. */
+uint64_t thin_reserve_max(const Lvm *l);
 /* The free bytes that guests may take. While there are thin snapshots, they leave half of the reserve to merges. */
 uint64_t thin_free_for_guests(const Lvm *l);
 /* -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */

@@ -18,6 +18,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <storaged/cleanup.h>
@@ -32,6 +33,7 @@
 #define AREAS_BEGIN (PV_UUID_BYTES + 8u) /* after the UUID and the device size */
 #define AREA_BYTES 16u
 #define HEADER_MAGIC "\040\114\126\115\062\040\170\133\065\101\045\162\060\116\052\076"
+#define TEXT_BYTES_MAX (64u << 20)
 #define HEADER_VERSION 1u
 #define HEADER_LOCATIONS 40u /* checksum, magic, version, start, size */
 
@@ -158,4 +160,66 @@ bool mda_state_equal(const MdaState *a, const MdaState *b)
                     a->locations[i].flags != b->locations[i].flags)
                         return false;
         return true;
+}
+
+/* --- the text */
+
+static uint64_t sum_values(const char *text, const char *key)
+{
+        uint64_t sum = 0;
+
+        while ((text = strstr(text, key))) {
+                text += strlen(key);
+                sum += (uint32_t) strtoul(text, NULL, 10);
+        }
+        return sum;
+}
+
+uint64_t mda_count_free(const char *text)
+{
+        uint64_t all = sum_values(text, "\npe_count = "), used = sum_values(text, "\nextent_count = ");
+
+        return all - MIN(all, used);
+}
+
+static int read_part(int fd, char *to, size_t n, uint64_t offset)
+{
+        size_t bytes = roundup(offset % ALIGNMENT + n, ALIGNMENT);
+        AUTO(freep) void *buf = aligned_alloc(ALIGNMENT, bytes);
+        const unsigned char *p = NULL;
+        int r = buf ? read_at(fd, buf, bytes, offset, &p) : -ENOMEM;
+
+        if (p)
+                memcpy(to, p, n);
+        return r;
+}
+
+/* The area is a ring after its header. */
+static int read_free(int fd, const MdaLocation *at, uint64_t *ret)
+{
+        AUTO(freep) char *text = NULL;
+        size_t first;
+        int r;
+
+        if (at->flags & MDA_IGNORED || at->size == 0 || at->size > TEXT_BYTES_MAX || at->offset >= at->area_size)
+                return -EBADMSG;
+        text = calloc(at->size + 1, 1);
+        if (!text)
+                return -ENOMEM;
+        first = MIN(at->size, at->area_size - at->offset);
+        r = read_part(fd, text, first, at->area_start + at->offset);
+        if (r == 0 && first < at->size)
+                r = read_part(fd, text + first, at->size - first, at->area_start + MDA_HEADER_BYTES);
+        if (r == 0)
+                *ret = mda_count_free(text);
+        return r;
+}
+
+int mda_read_free(const char *device, uint64_t *ret)
+{
+        AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);
+        MdaState state = { 0 };
+        int r = fd < 0 ? -errno : mda_read(device, &state);
+
+        return r ?: read_free(fd, &state.locations[0], ret);
 }

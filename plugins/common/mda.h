@@ -44,3 +44,8 @@ typedef struct MdaState {
 
 int mda_read(const char *device, MdaState *ret);
 bool mda_state_equal(const MdaState *a, const MdaState *b);
+
+/* The group's free extents by the text of its metadata; too few if it has volumes that are built on others. */
+uint64_t mda_count_free(const char *text);
+/* The same for the text that is committed on the device now. */
+int mda_read_free(const char *device, uint64_t *ret);

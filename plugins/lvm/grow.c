@@ -21,7 +21,7 @@
 
 #define SAMPLES 64
 #define SAMPLE_BYTES (256 << 10) /* includes a whole cluster */
-#define PLENTY 8                 /* times the extension: with that much free in the last report, no new one is needed */
+#define PLENTY 8                 /* times the extension: with that much free, no report is needed */
 
 const struct storaged_property grow_params[] = {
         { .name = "volume",
@@ -227,6 +227,18 @@ static bool has_same_luns(const Vg *v)
         return true;
 }
 
+/* Other workers and nodes may have taken space, or added disks and snapshots, since the last report. */
+static bool has_plenty(const Lvm *l, uint64_t more)
+{
+        const Vg *v = &l->state;
+        uint64_t n_free = 0;
+
+        for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++)
+                if (pv->has_mda && mda_read_free(pv->device, &n_free) == 0)
+                        break;
+        return n_free * v->extent / PLENTY >= more + thin_reserve_max(l) / 2 / PLENTY;
+}
+
 /* -EAGAIN: the last report is not enough to go by. */
 static int extend_at_once(const Growth *g, struct storaged_error *err)
 {
@@ -235,9 +247,8 @@ static int extend_at_once(const Growth *g, struct storaged_error *err)
         uint64_t bytes = lv ? get_new_size(g, lv) : 0;
 
         if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
-            thin_free_for_guests(l) / PLENTY < bytes - g->device.bytes || !has_same_luns(&l->state))
+            !has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes))
                 return -EAGAIN;
-        l->state.free -= bytes - g->device.bytes;
         return extend(g, bytes, err);
 }
 

@@ -9,11 +9,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+        AUTO(freep) char *text = strndup((const char *) data, size);
         MdaLocation location;
         MdaLabel label;
 
         if (mda_parse_label(data, size, &label) == 0 && label.n_areas > MDA_AREAS_MAX)
                 __builtin_trap();
         (void) mda_parse_header(data, size, &location);
+        (void) mda_count_free(text ?: "");
         return 0;
 }

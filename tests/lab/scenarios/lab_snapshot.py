@@ -252,6 +252,18 @@ class Full(SnapshotCase):
         self.run_on(1, f"pvesm snapshot remove {guest.volume} s1")
         self.continues(guest, list(snapshots[1:]))
 
+    def test_a_guest_leaves_the_reserve_that_the_last_report_does_not_show(self):
+        guest = self.filler(940, 200, size="1G", burst=4)
+        self.run_on(1, f"pvesm snapshot add {guest.volume} s1; pvesm activate {guest.volume}")
+        guest.start(1)
+        wait_until(lambda: self.extensions(1, guest), "an extension in the empty group", PATIENCE, 1)
+        guest.qmp("stop")
+        self.run_on(1, "lvcreate -qy -an -Zn -n rest -l 100%FREE ibm; lvreduce -qyf -L -60M ibm/rest")
+        self.addCleanup(self.on, 1, "lvremove -qy ibm/rest")
+        guest.qmp("cont")
+        self.wait_for_problem(1, "THIN_DISK_STUCK", "are kept for removing snapshots")
+        self.assertEqual(self.free_mib(), 24)
+
     def test_libvirt_merges_its_top(self):
         self.removes(Domain, "s1")
 

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include <cmocka.h>
 
@@ -103,6 +104,27 @@ static void what_cannot_be_read_is_an_error(void **state)
         assert_true(mda_read("/dev/null", &s) < 0);
 }
 
+static void free_extents_are_counted_across_the_end_of_the_ring(void **state)
+{
+        static const char text[] = "pv0 {\npe_count = 100\n}\npv1 {\npe_count = 50\n}\n"
+                                   "segment1 {\nextent_count = 30\n}\nsegment2 {\nextent_count = 12\n}\n";
+        MdaLocation at = { .area_start = 4096, .area_size = 8192, .size = sizeof(text) };
+        AUTO(closep) int fd = memfd_create("pv", MFD_CLOEXEC);
+        uint64_t n = 0;
+
+        (void) state;
+        for (size_t first = 1; first <= sizeof(text); first++) {
+                at.offset = at.area_size - first;
+                assert_int_equal(pwrite(fd, text, first, (off_t) (4096 + at.offset)), first);
+                assert_int_equal(pwrite(fd, text + first, sizeof(text) - first, 4096 + 512), sizeof(text) - first);
+                assert_int_equal(read_free(fd, &at, &n), 0);
+                assert_int_equal(n, 108);
+        }
+        at.flags = MDA_IGNORED;
+        assert_int_equal(read_free(fd, &at, &n), -EBADMSG);
+        assert_int_equal(mda_count_free("\npe_count = 10\nextent_count = 500\n"), 0); /* a volume of a thin pool */
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -111,6 +133,7 @@ int main(void)
                 cmocka_unit_test_setup(broken_labels_are_refused, load),
                 cmocka_unit_test_setup(every_commit_is_detected, load),
                 cmocka_unit_test_setup(what_cannot_be_read_is_an_error, load),
+                cmocka_unit_test(free_extents_are_counted_across_the_end_of_the_ring),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
