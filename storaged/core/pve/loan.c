@@ -25,8 +25,9 @@ typedef struct Loan {
         Job *job;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
-        bool is_short;    /* it has less than the disk's full size */
-        bool is_borrower; /* the request comes from the process that has activated the volume */
+        bool is_short;     /* it has less than the disk's full size */
+        bool is_borrower;  /* the request comes from the process that has activated the volume */
+        bool is_of_daemon; /* the borrower's process does not end with its copy */
         ClusterLock *lock;
         VolumeRecords *records;
         Worker *worker;
@@ -59,6 +60,7 @@ static int save(Loan *l, const Guest *paused)
         AUTO_JSON *record = json_object_new_object();
 
         if (json_add_string(record, "volume", l->volid) < 0 || json_add_bool01(record, "short", l->is_short) < 0 ||
+            json_add_bool01(record, "daemon", l->is_of_daemon) < 0 ||
             json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
                 return error_oom(l->err);
         return job_record_write(l->job, RECORD_LOAN, l->volid, record, NULL, l->err);
@@ -212,7 +214,13 @@ static int lend(Loan *l, json_object **ret)
         int r = act(l, "thin-lend", NULL, NULL, ret);
 
         l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
-        return r < 0 || l->is_short == was_short || !volume_get_activator(l->records) ? r : save(l, NULL);
+        return r < 0 || l->is_short == was_short ? r : save(l, NULL);
+}
+
+/* Whether the copy may go on, although no process stands for it: in pvedaemon, or into a guest that is arriving. */
+static bool is_being_filled(const Loan *l)
+{
+        return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
 }
 
 /* If it fails, the borrower keeps what it has. */
@@ -224,7 +232,7 @@ static void lend_more(Loan *l)
         l->is_borrower = l->is_short = true;
         /* The borrower may have returned it while we waited for the lock. */
         if (lock(l) < 0 || record_exists(&c->paths, RECORD_LOAN, l->volid) <= 0 ||
-            !volume_find_activator(l->records, c->node) || lend(l, &answer) < 0)
+            !(volume_find_activator(l->records, c->node) || is_being_filled(l)) || lend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
 
@@ -234,12 +242,15 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
         AUTO(loan_deinit) Loan l;
         int r = loan_init(&l, j, json_get_string(record, "volume"), err);
 
+        l.is_of_daemon = json_get_bool(record, "daemon", false);
         if (r >= 0 && !paused)
                 r = check_lease(&l);
-        if (r == -EAGAIN && json_get_bool(record, "short", false))
-                lend_more(&l);
         if (r >= 0)
                 r = find_guest(&l);
+        if (r >= 0 && !paused && is_being_filled(&l))
+                r = -EAGAIN;
+        if (r == -EAGAIN && json_get_bool(record, "short", false))
+                lend_more(&l);
         if (r >= 0 && paused)
                 r = l.guest && str_eq(l.guest->started, paused) ? resume(&l) : save(&l, NULL);
         return conclude(&l, r < 0 ? r : trim(&l));
@@ -320,10 +331,8 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
 
         if (r >= 0 && volume_is_free(l.records))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
-        if (r >= 0 &&
-            volume_get_activator(l.records)) /* else we can't know when the borrower is done, until it says so */
-                r = save(&l, NULL);
-        r = r ?: lend(&l, &answer);
+        l.is_of_daemon = r >= 0 && !volume_get_activator(l.records);
+        r = r ?: save(&l, NULL) ?: lend(&l, &answer);
         duty_reset_pause(c, &loan_duty);
         duty_want(c, &loan_duty, loan_duty.retry_first_usec);
         return r < 0 ? r : describe(&l, answer, ret);

@@ -368,6 +368,32 @@ class Proxmox(RoomCase):
                  ("run_job", f"qemu-io -c 'write 80M 36M' {self.device}"))
         self.wait_returned()
 
+    def test_so_does_that_of_an_import_inside_pvedaemon(self):
+        self.leave_free(200)
+        calls = ("vdisk_alloc", "ibm", self.vmid, "qcow2", None, 4096 << 10), ("do_import", self.thin)
+        self.sh("PVE_PROGRAM=pvedaemon " + shlex.join(pveplugin.command(*calls, top="/share/plugin")))
+        self.sh(f"qemu-io -c 'write 0 80M' {self.device}")
+        wait_until(lambda: self.mib(self.thin) > 120, "a second loan", PATIENCE, 1)
+        self.sh(f"pvesm deactivate {self.thin}")
+        self.wait_returned()
+
+    def test_so_does_that_of_a_guest_that_arrives(self):
+        self.restart(1, NO_GROWTH)
+        self.leave_free(200)
+        guest = Filler(self, self.thin, 1)
+        self.addCleanup(guest.end, 1)
+        run = f"/run/{guest.name}"
+        self.job(4096, ("activate_volumes", [self.thin]),
+                 ("run_job", f"qemu-system-x86_64 -accel tcg,tb-size=16 -m 16 -nodefaults -display none -name {guest.name} -incoming defer -daemonize"
+                             f" -drive if=virtio,format=qcow2,cache=none,file={self.device}"
+                             f" -qmp unix:{run}.qmp,server=on,wait=off -pidfile {run}.pid"))
+        guest.qmp("nbd-server-start", 1, addr={"type": "unix", "data": {"path": f"{run}.nbd"}})
+        guest.qmp("nbd-server-add", 1, device="virtio0", writable=True)
+        self.sh(f"qemu-io -f raw -c 'write 0 80M' nbd:unix:{run}.nbd:exportname=virtio0")
+        wait_until(lambda: self.mib(self.thin) > 120, "a second loan", PATIENCE, 1)
+        guest.end(1)
+        self.wait_returned()
+
     def test_a_clone_keeps_its_room_until_its_process_ends(self):
         restart = "kill -9 $(cat /run/storaged.pid); PATH=/usr/local/bin:$PATH /share/node/storaged-up"
         self.assertEqual(self.job(512, ("activate_volumes", [self.thin]), ("run_job", restart),
