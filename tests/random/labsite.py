@@ -23,6 +23,7 @@ LUNS = {"one": 1, "two": 2}
 LOCKING = os.environ.get("LOCKING", "none")
 SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
+BOOT_NOTE = "/var/lib/storaged/locks/.boot"
 
 
 class LabSite:
@@ -56,7 +57,7 @@ class LabSite:
             self.must(1, f"pvesm lun create-vg {san.wwid(lun)} --vgname {name} --locking {LOCKING} && lvcreate -an -Zn -L 128M -n {SPARE} {name}")
 
     def prepare(self, n):
-        self.must(n, "mkdir -p /run/lock/qemu-server /run/qemu-server")
+        self.must(n, f"mkdir -p /run/lock/qemu-server /run/qemu-server; cat /proc/sys/kernel/random/boot_id > /share/boot-n{n}")
 
     def down(self):
         assert libc.setns(self.outside, 0) == 0
@@ -81,7 +82,12 @@ class LabSite:
         self.sh(n, f"{env} /share/node/storaged-up", 600)  # a fault point may kill it at once
 
     def boot(self, n):
-        cluster.boot(self.lab, n)
+        """The node has no disk, so it gets back the note by which storaged sees a reboot, and releases the locks that it had."""
+        node.boot(self.lab, n)
+        node.wait_ready(self.lab, n)
+        self.must(n, f"install -D -m 600 /share/boot-n{n} {BOOT_NOTE}")
+        cluster.start_node(self.lab, n)
+        cluster.start_storaged(self.lab, n)
         self.prepare(n)
 
     def power_cut(self, n):
