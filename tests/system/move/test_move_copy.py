@@ -309,7 +309,7 @@ class Running(Case):
             f.seek(size)
             f.write(b"old data")
         os.kill(self.d.pid, signal.SIGCONT)
-        self.assertEqual((self.failure(upid), target.read_bytes()[size:]), ("OK", bytes(512)))
+        self.assertEqual((self.failure(upid), target.read_bytes()[size:]), ("OK", bytes(4096 - 512)))
         self.assertIn("can't resize it until", self.d.task_log(upid))
         self.assertIsNone(self.plan("bb" + volume[2:])["aa"].get("code"))
 
