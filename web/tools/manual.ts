@@ -42,9 +42,12 @@ const page = (title: string, body: string) => `<!doctype html>
 export const manual = (): Plugin => ({
   name: 'manual',
   generateBundle() {
+    // The README's tables have the pages in the order in which people need them.
+    const readme = readFileSync('../README.md', 'utf8');
+    const place = (file: string) => readme.indexOf(`(docs/${file})`, readme.indexOf('## Documentation'));
     const files = readdirSync(DOCS)
       .filter((file) => file.endsWith('.md'))
-      .sort();
+      .sort((a, b) => place(a) - place(b));
     const marked = converter(files);
     const emit = (name: string, source: string) =>
       this.emitFile({ type: 'asset', fileName: `manual/${name}`, source });
@@ -54,7 +57,7 @@ export const manual = (): Plugin => ({
       return `* [${title}](${file})`;
     };
     const entries = files.map((file) => write(file, readFileSync(`${DOCS}/${file}`, 'utf8')));
-    write('index.md', `# Contents\n\n${entries.sort().join('\n')}`);
+    write('index.md', `# Contents\n\n${entries.join('\n')}`);
     emit('manual.css', readFileSync('tools/manual.css', 'utf8'));
   },
 });
