@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Other names of commands. An old name keeps the prefixes that it had: tests/data/old-commands.txt has them all.
- * docs/develop.md has the rule for new names.
+ * docs/internals/develop.md has the rule for new names.
  */
 #include "cli/verbs.h"
 

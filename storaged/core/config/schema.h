@@ -98,9 +98,9 @@ int schema_new(Schema **ret);
 Schema *schema_free(Schema *s);
 DEFINE_CLEANUP(Schema *, schema_free)
 /*
- * Adds the type of a plugin by its self-description, which host/worker/describe.c writes and docs/protocol.md shows. If
- * the type is a built-in one, its standard properties that the plugin does not declare stay as unknown: they are kept
- * with a warning. -EINVAL with `err`: the description is unusable.
+ * Adds the type of a plugin by its self-description, which host/worker/describe.c writes and docs/internals/protocol.md
+ * shows. If the type is a built-in one, its standard properties that the plugin does not declare stay as unknown: they
+ * are kept with a warning. -EINVAL with `err`: the description is unusable.
  */
 int schema_add_plugin(Schema *s, const char *plugin_path, json_object *description, struct storaged_error *err);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The table of all kinds of record. A new kind needs a row here and one under "State" in docs/architecture.md. Unless
- * its row says otherwise, it is in the cluster directory, is JSON, and is never restored.
+ * The table of all kinds of record. A new kind needs a row here and one under "State" in
+ * docs/internals/architecture.md. Unless its row says otherwise, it is in the cluster directory, is JSON, and is never
+ * restored.
  */
 #include "core/job/record.h"
 

@@ -33,7 +33,7 @@ def sections(page):
 
 class Docs(unittest.TestCase):
     def test_promises_name_tests_that_exist(self):
-        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/promises.md"))
+        named = re.findall(rf"`((?:{TESTS})/[^`]+)`", read("docs/internals/promises.md"))
         self.assertGreater(len(named), 200)
         absent = []
         for path, *words in map(str.split, named):
@@ -58,12 +58,12 @@ class Docs(unittest.TestCase):
             for path in re.findall(rf"`((?:{TREES})/[\w./*-]+)`", read(page)):
                 if not any(exists(top + re.sub("NAME|ROOM|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
                     absent.append(f"{page}: {path}")
-        for room, files in re.findall(r"^\| `(core/\w+)` \|.*\|(.*)\|$", read("docs/architecture.md"), re.M):
+        for room, files in re.findall(r"^\| `(core/\w+)` \|.*\|(.*)\|$", read("docs/internals/architecture.md"), re.M):
             absent += [f"{room}: {name}" for name in re.findall(r"`([\w-]+\.[ch])`", files) if not exists(f"storaged/{room}/{name}")]
         self.assertEqual(absent, [])
 
     def test_every_page_is_in_the_readme(self):
-        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/[^/]+", page) and f"({page}" not in read("README.md")], [])
+        self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(internals/)?[^/]+", page) and f"({page}" not in read("README.md")], [])
 
     def test_every_decision_has_its_own_number_and_is_in_the_index(self):
         pages = [page for page in PAGES if page.startswith("docs/decisions/0")]
@@ -74,7 +74,7 @@ class Docs(unittest.TestCase):
             self.assertTrue(f"| [{number}]({os.path.basename(page)}) | {title} |" in read("docs/decisions/README.md"), page)
 
     def test_old_releases_are_named_only_under_upgrade(self):
-        internals = ("docs/decisions/", "docs/api.md", "docs/architecture.md", "docs/develop.md", "docs/promises.md")
+        internals = ("docs/decisions/", "docs/api.md", "docs/internals/architecture.md", "docs/internals/develop.md", "docs/internals/promises.md")
         pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
         self.assertEqual([page for page in pages if not page.startswith(internals) and old.search(read(page).partition("\n## Upgrade\n")[0])], [])

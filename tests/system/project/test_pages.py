@@ -66,7 +66,7 @@ class Codes(unittest.TestCase):
 
 class Example(unittest.TestCase):
     def test_example_of_a_test_passes(self):
-        text = re.search(r"^```python\n(.*?)^```", read("docs/develop.md"), re.M | re.S).group(1)
+        text = re.search(r"^```python\n(.*?)^```", read("docs/internals/develop.md"), re.M | re.S).group(1)
         place = os.path.join(REPO, "tests/system/volume/test_example.py")
         self.assertIn("1 passed, 0 failed", run(sys.executable, "-c", f"__file__ = {place!r}\n{text}").out)
 

@@ -193,7 +193,7 @@ static void the_manual_has_the_same_table(void **state)
         char *rest;
 
         (void) state;
-        assert_int_equal(fs_read_file("docs/architecture.md", 1 << 20, &page, NULL), 0);
+        assert_int_equal(fs_read_file("docs/internals/architecture.md", 1 << 20, &page, NULL), 0);
         rest = strstr(page, "| restored |\n|---");
         assert_non_null(rest);
         rest = strstr(rest, "|\n| ") + 2;
@@ -212,7 +212,7 @@ static void the_manual_has_the_same_table(void **state)
         }
         for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
                 if (!is_listed[kind])
-                        fail_msg("docs/architecture.md has no row for %s", record_kinds[kind].path);
+                        fail_msg("docs/internals/architecture.md has no row for %s", record_kinds[kind].path);
 }
 
 static void each_kind_of_work_is_described(void **state)
