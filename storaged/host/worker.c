@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -22,7 +23,9 @@
 #include "wire/protocol/frame.h"
 
 #define CALL_SIZE_MAX (128u << 10) /* fits the socket's buffer, so that sending never blocks */
-#define START_TIMEOUT_USEC (10 * USEC_PER_SEC)
+#define START_FIRST_LOOK_USEC (7 * USEC_PER_SEC)
+#define START_IDLE_USEC (3 * USEC_PER_SEC)
+#define START_MAX_USEC (60 * USEC_PER_SEC)
 #define REASSIGN_TIMEOUT_USEC (1 * USEC_PER_SEC)
 #define LOG_LEVEL_INFO 6
 
@@ -37,6 +40,7 @@ struct Worker {
         worker_log_fn log;
         void *userdata;
         bool is_ready, is_gone, is_cancelled, is_reassigning;
+        uint64_t cpu_ns; /* at the last look while it started */
 
         /* the running call */
         bool has_call;
@@ -116,6 +120,23 @@ void worker_on_exit(Worker *w, const siginfo_t *si)
         worker_fail(w, &err);
 }
 
+/* On a busy node, loading a plugin with its libraries takes long. Unlike a hang, that uses the processor. */
+static bool is_still_starting(Worker *w)
+{
+        const uint64_t before = w->cpu_ns;
+        struct timespec used;
+        clockid_t clock;
+
+        if (w->is_ready || w->is_cancelled || w->is_reassigning || !w->process ||
+            now_usec() - w->since_usec > START_MAX_USEC || clock_getcpuclockid(w->process->pid, &clock) != 0 ||
+            clock_gettime(clock, &used) < 0)
+                return false;
+        w->cpu_ns = (uint64_t) used.tv_sec * USEC_PER_SEC * 1000 + (uint64_t) used.tv_nsec;
+        return w->cpu_ns != before;
+}
+
+static void deadline_arm(Worker *w, uint64_t timeout_usec);
+
 static int on_deadline(sd_event_source *source, uint64_t usec, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -124,6 +145,10 @@ static int on_deadline(sd_event_source *source, uint64_t usec, void *userdata)
 
         (void) source;
         (void) usec;
+        if (is_still_starting(w)) {
+                deadline_arm(w, START_IDLE_USEC);
+                return 0;
+        }
         if (w->is_cancelled)
                 (void) error_set(&err, -ECANCELED, "%s: '%s' was cancelled", w->label, w->op);
         else if (!w->is_ready)
@@ -380,7 +405,7 @@ static int worker_begin(Worker *w, const WorkerSpec *spec)
 {
         int r;
 
-        r = sd_event_add_time_relative(w->pool->event, &w->deadline, CLOCK_MONOTONIC, START_TIMEOUT_USEC, 0,
+        r = sd_event_add_time_relative(w->pool->event, &w->deadline, CLOCK_MONOTONIC, START_FIRST_LOOK_USEC, 0,
                                        on_deadline, w);
         if (r < 0)
                 return r;

@@ -4,13 +4,14 @@
 import concurrent.futures
 import contextlib
 import os
+import pathlib
 import signal
 import statistics
 import sys
 import threading
 import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
+from harness import BUILD, DEADLINE, DaemonTest, children_of, main, run, start_time, wait_until
 
 FAILED = tuple(range(400, 600))
 
@@ -209,6 +210,29 @@ class Limits(DaemonTest):
             for call in calls:
                 call.result()
         self.assertEqual(self.d.volids("s7"), [])
+
+
+class SlowStart(DaemonTest):
+    def before_start(self):
+        self.prelude = pathlib.Path(self.tmp, "prelude")
+        self.prelude.touch()
+
+    def add_after(self, prelude):
+        """Each new worker first runs these commands."""
+        worker = pathlib.Path(self.tmp, "worker")
+        worker.write_text(f'#!/bin/sh\n. {self.prelude}\nexec {BUILD}/storaged-worker "$@"\n', "ascii")
+        worker.chmod(0o755)
+        self.d.stop()
+        self.start_daemon(args=("--worker", str(worker)))
+        self.prelude.write_text(prelude, "ascii")
+        return self.d.pvesm("add", "dir", "st", "--path", self.tmp + "/st", "--disable", "1", check=False, timeout=120)
+
+    def test_a_worker_that_starts_slowly_is_waited_for(self):
+        r = self.add_after("for step in $(seq 24); do sleep 0.5; done")
+        self.assertEqual(r.rc, 0, r.err)
+
+    def test_a_worker_that_stands_still_at_its_start_is_not(self):
+        self.assertRegex(self.add_after("kill -STOP $$").err, r"not ready after 1\d\.")
 
 
 if __name__ == "__main__":
