@@ -108,7 +108,10 @@ class Stopped(Case):
 
         def count_read():
             pids = [self.d.pid, *(pid for pid, *_ in children_of(self.d.pid))]
-            return sum(int(pathlib.Path(f"/proc/{pid}/io").read_text().split("read_bytes:")[1].split()[0]) for pid in pids)
+            try:
+                return sum(int(pathlib.Path(f"/proc/{pid}/io").read_text().split("read_bytes:")[1].split()[0]) for pid in pids)
+            except (FileNotFoundError, ProcessLookupError):  # that worker's reads now count as the daemon's
+                return count_read()
         before = count_read()
         moved = self.move(volume, "c2")
         wait_until(lambda: count_read() - before >= 48 * MiB, "the workers' reads are counted")
