@@ -93,14 +93,7 @@ def measure_layers(path):
 
 
 def layers_are_thin(w, path):
-    """A trim can free the end of an image. Its volume keeps the room for that until it is reduced."""
     for name, (size, end, _) in measure_layers(path).items():
-        old_size, old_end = w.layers.get(name, (0, 0))
-        if name in w.trimmed and size >= old_size:
-            end = max(end, old_end)
-        else:
-            w.trimmed.discard(name)
-        w.layers[name] = size, end
         if size > 1.5 * end + 2 * w.site.step + w.site.extent:
             raise Violation("stays-thin", f"{name} takes {size >> 20} MiB for an image of {end >> 20} MiB")
 

@@ -392,7 +392,6 @@ def trim(w, step, hold):
     disk, unit = w.disks[step.disk], model.SECTOR * w.site.spacing
     incarnation, number = list(disk.confirmed.items())[-1]
     firsts = model.slots_behind(incarnation, number)
-    w.trimmed.add(Path(w.guest.path(step.disk)).name)
     for command in [*(f"discard -q {first * unit} {model.BLOCK * unit}" for first in firsts), "flush"]:
         w.guest.monitor(w.guest.home, f'qemu-io drive-virtio{LETTERS.index(step.disk)} "{command}"')
     for state in disk.states:

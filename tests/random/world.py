@@ -64,7 +64,6 @@ class World(Cluster):
         self.ids, self.aliases = {}, {}  # storage -> its id; and its second id
         self.numbers = itertools.count(1)
         self.overlays = {}  # letter -> the volume below the overlay of a backup script
-        self.layers, self.trimmed = {}, set()  # by the name of a thin layer: its size and its end at the last check
         self.has_backup = False
         self.tool, self.n_rollbacks = TOOLS[history.owner](self), 0
         self.held = self.held_on = None  # the step that is held half-way, and its node
