@@ -16,11 +16,15 @@
 #include <poll.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#ifdef __x86_64__
+#include <cpuid.h>
+#endif
 
 #include "base/clock.h"
 
 #define WAIT_USEC (10 * USEC_PER_SEC)
 #define PAUSE_MSEC 50
+#define CPUID_HYPERVISOR (1u << 31)
 
 DEFINE_CLEANUP(DIR *, closedir)
 
@@ -60,17 +64,36 @@ static int check_alone(const LvmCmd *c, char ret_node[static NAME_MAX + 1])
         return -errno;
 }
 
+static bool is_physical_machine(void)
+{
+#ifdef __x86_64__
+        unsigned eax, ebx, ecx, edx;
+
+        return __get_cpuid(1, &eax, &ebx, &ecx, &edx) && !(ecx & CPUID_HYPERVISOR);
+#else
+        return false;
+#endif
+}
+
+/* A paused virtual machine's watchdog is paused with it, so the other nodes must not count on its reset. */
+static int create_mark(const char *mark)
+{
+        AUTO(closep) int fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+        if (fd < 0)
+                return -errno;
+        return is_physical_machine() || (dprintf(fd, "virtual\n") > 0 && fsync(fd) == 0) ? 0 : -errno;
+}
+
 /* A mark that is left over is made anew: only a change proves that this node's view of the directory is current. */
 static int try_mark(const LvmCmd *c, const char *mark, char ret_node[static NAME_MAX + 1])
 {
-        AUTO(closep) int fd = -EBADF;
         int r = check_alone(c, ret_node);
 
         (void) unlink(mark);
         if (r < 0)
                 return r;
-        fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        r = fd < 0 ? -errno : check_alone(c, ret_node);
+        r = create_mark(mark) ?: check_alone(c, ret_node);
         if (r < 0)
                 (void) unlink(mark);
         return r;

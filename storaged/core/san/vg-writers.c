@@ -47,7 +47,7 @@ static void writer_free(void *data)
 
 bool vg_writer_is_gone(const WriterFacts *f)
 {
-        return f->is_fenced || (!f->is_online && (f->is_removed || f->was_reset));
+        return f->is_fenced || (!f->is_online && (f->is_removed || f->is_off || (f->was_reset && f->is_physical)));
 }
 
 static int list_marks(Core *c, void *names, struct storaged_error *err)
@@ -74,12 +74,18 @@ static int remove_own(Core *c, void *name, struct storaged_error *err)
 static int read_proofs(Core *c, void *data, struct storaged_error *err)
 {
         AUTO_JSON *fenced = NULL;
+        AUTO(freep) char *mark = NULL;
         Writer *m = data;
+        struct stat st;
+        enum ha_end end = ha_read_end(&c->paths, m->node, &m->held);
         int r = fenced_load(&c->paths, &fenced, err);
 
         for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
                 m->facts.is_fenced |= fenced_is_proven(fenced, m->node, m->storages.items[i]);
-        m->facts.was_reset |= ha_has_reset(&c->paths, m->node, &m->held);
+        m->facts.is_off = end == HA_END_OFF;
+        m->facts.was_reset |= end == HA_END_RESET;
+        m->facts.is_physical = record_path(&c->paths, RECORD_VG_WRITER, m->name, &mark) >= 0 && stat(mark, &st) == 0 &&
+                               st.st_size == 0;
         return r;
 }
 

@@ -5,9 +5,11 @@
 
 typedef struct WriterFacts {
         bool is_online;
-        bool is_fenced;  /* a LUN of the group has proved it */
-        bool is_removed; /* from the cluster */
-        bool was_reset;  /* or is off, as our HA or that of Proxmox VE has shown */
+        bool is_fenced;   /* a LUN of the group has proved it */
+        bool is_removed;  /* from the cluster */
+        bool is_off;      /* its power agent or the administrator says so */
+        bool was_reset;   /* its watchdog's time is up, as our HA or that of Proxmox VE has shown */
+        bool is_physical; /* so its watchdog's clock can't be paused */
 } WriterFacts;
 
 /* Pure. Of another node; how long it has been away proves nothing. */

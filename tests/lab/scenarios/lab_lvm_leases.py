@@ -96,6 +96,8 @@ class Leases(FenceWords, LabCase):
         self.fault("freeze", 3)
         cluster.wait_quorum(self.lab, 1, True, (1, 2))
         self.must(1, "rmdir /etc/pve/priv/lock/storage-ibm")  # as after 120 s
+        with open("/proc/cpuinfo") as processors:  # the nodes run on those of the host
+            self.assertEqual("virtual" in self.must(1, "cat /etc/pve/priv/storaged/vg-writers/ibm@n3"), "hypervisor" in processors.read())
         self.refused(1, "pvesm alloc ibm 104 '' 4M", "pvesm fence n3")
         self.must(1, "pvesm fence n3", timeout=240)
         self.alloc(1, 104)

@@ -84,16 +84,23 @@ class Takeover(FenceCase):
         def judge(proof, can_fence):
             record.write_text(json.dumps({"version": 1, "number": 1, "state": "down", "proof": proof, "watchdog": 15, "can-fence": can_fence}))
 
+        def reported():
+            for _ in range(2):
+                (marks / "other@n1").touch()
+                wait_until(lambda: not (marks / "other@n1").exists(), "n1 has looked at the marks")
+            return {row["object"] for row in self.n1.d.get("/nodes/n1/doctor") if row["code"] == "VG_CHANGE_UNFINISHED"}
+
         judge("watchdog", ["plain"])
         (marks / "ibm@n3").touch()
-        for _ in range(2):
-            (marks / "other@n1").touch()
-            wait_until(lambda: not (marks / "other@n1").exists(), "n1 has looked at the marks")
-        self.assertEqual([row["object"] for row in self.n1.d.get("/nodes/n1/doctor") if row["code"] == "VG_CHANGE_UNFINISHED"], ["ibm@n3"])
+        (marks / "nested@n3").write_text("virtual\n")
+        self.assertEqual(reported(), {"ibm@n3", "nested@n3"})
         judge("none", [])
         wait_until(lambda: self.n1.d.pvesm("activate", volume, "--force", "--dead-node", "n3", check=False).rc == 0, "the takeover", 60, 1)
         judge("watchdog", [])
-        wait_until(lambda: not os.listdir(marks), "the reset counts, although the lease is gone")
+        wait_until(lambda: not (marks / "ibm@n3").exists(), "the reset counts, although the lease is gone")
+        self.assertEqual(reported(), {"nested@n3"}, "a virtual machine may only be paused, with its watchdog")
+        judge("power", [])
+        wait_until(lambda: not os.listdir(marks), "it is known to be off")
 
 
 class BesideProxmox(FenceCase):

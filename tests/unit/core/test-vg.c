@@ -112,9 +112,11 @@ static void a_writer_is_gone_only_with_proof(void **state)
 {
         (void) state;
         assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = false }));
-        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .was_reset = true }));
+        assert_false(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .was_reset = true, .is_physical = true }));
         assert_true(vg_writer_is_gone(&(WriterFacts) { .is_online = true, .is_fenced = true }));
-        assert_true(vg_writer_is_gone(&(WriterFacts) { .was_reset = true }));
+        assert_false(vg_writer_is_gone(&(WriterFacts) { .was_reset = true }));
+        assert_true(vg_writer_is_gone(&(WriterFacts) { .was_reset = true, .is_physical = true }));
+        assert_true(vg_writer_is_gone(&(WriterFacts) { .is_off = true }));
         assert_true(vg_writer_is_gone(&(WriterFacts) { .is_removed = true }));
 }
 

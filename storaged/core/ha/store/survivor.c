@@ -51,17 +51,17 @@ bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes)
         return true;
 }
 
-bool ha_has_reset(const Paths *p, const char *node, const StrList *held)
+enum ha_end ha_read_end(const Paths *p, const char *node, const StrList *held)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList can_fence = STRLIST_INIT;
         HaNodeRecord n;
 
         if (ha_store_read_node(p, node, &n, &can_fence, &ignored) < 0 || n.state != HA_NODE_DOWN)
-                return false;
-        if (n.proof == HA_PROOF_WATCHDOG)
-                return !n.is_on_standby && !ha_can_fence_all(&can_fence, held);
-        return n.proof == HA_PROOF_POWER || n.proof == HA_PROOF_CONFIRMED;
+                return HA_END_UNKNOWN;
+        if (n.proof == HA_PROOF_WATCHDOG && !n.is_on_standby && !ha_can_fence_all(&can_fence, held))
+                return HA_END_RESET;
+        return n.proof == HA_PROOF_POWER || n.proof == HA_PROOF_CONFIRMED ? HA_END_OFF : HA_END_UNKNOWN;
 }
 
 typedef struct Question {
