@@ -33,13 +33,20 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 
 /* --- before a lease or a change */
 
+/* Proxmox VE makes these for one backup or suspension, and no guest has them as a disk. */
+static bool is_temporary(const VolumeJob *v)
+{
+        return schema_is_beside_pve(v->core->schema) &&
+               (strstr(v->volname, "-fleece-") || strstr(v->volname, "-state-suspend-"));
+}
+
 /*
  * Whether a node whose storaged is silent has published that nothing there uses the volume without a lease. Its record
- * may be outdated. That is good enough to start a guest, but not to change a volume that no lock of LVM protects.
+ * may be outdated. That is good enough to start a guest, but not to change a disk that no lock of LVM protects.
  */
 static bool is_ruled_out(Job *j, const VolumeJob *v, const char *node, int error)
 {
-        bool is_change = volume_op_has(v->op, OP_WRITES);
+        bool is_change = volume_op_has(v->op, OP_WRITES) && !is_temporary(v);
         AUTO_JSON *guests = NULL;
 
         if (is_change && unleased_can_be_active(v->core, config_find(v->core->config, v->storage)))

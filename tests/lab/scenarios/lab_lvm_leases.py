@@ -45,8 +45,10 @@ class Leases(FenceWords, LabCase):
         conf, volume = "/etc/pve/nodes/n2/qemu-server/100.conf", "ibm:vm-100-disk-0"
         self.must(1, f"pvesm deactivate {volume} && install /bin/false /usr/sbin/qm", timeout=120)
         cluster.restart_storaged(self.lab, 1)
-        self.must(2, f"""pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid; rm /etc/pve/priv/storaged/running/n2.json &&
-                  mkdir -p $(dirname {conf}) && echo scsi0: {volume} > {conf}""", timeout=120)
+        self.must(2, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid; true", timeout=120)
+        self.must(1, "pvesm alloc ibm 100 vm-100-fleece-0 4M && pvesm free ibm:vm-100-fleece-0", timeout=240)
+        self.refused(1, f"pvesm free {volume}", "n2")
+        self.must(2, f"rm /etc/pve/priv/storaged/running/n2.json && mkdir -p $(dirname {conf}) && echo scsi0: {volume} > {conf}")
         self.refused(1, f"pvesm activate {volume}", "n2")
         self.must(1, f"rm {conf} && pvesm activate {volume} && rm /usr/sbin/qm", timeout=120)
         for n in 1, 2:
