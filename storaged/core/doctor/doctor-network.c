@@ -170,7 +170,8 @@ static bool is_reset_by_split(Doctor *d)
 
 static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link, bool is_reset)
 {
-        static const char remedy[] = "add a second link with pvecm link add";
+        const char *remedy = pve_is_host(d->core) ? "give each node a ring1_addr in /etc/pve/corosync.conf"
+                                                  : "add a second link with pvecm link add";
         const Config *config = d->core->config;
 
         if (ha_is_used(d->core) && dlm_wait_is_possible(d->core))
