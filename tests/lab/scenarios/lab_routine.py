@@ -52,6 +52,7 @@ echo InitiatorName=iqn.2026-01.lab:$(hostname) > /etc/iscsi/initiatorname.iscsi
 echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf
 echo softdog >> /etc/modules
 modprobe softdog
+systemctl mask wdmd  # it would take the only watchdog from HA
 mkdir -p /var/log/journal
 {systemd.APT} install --no-install-recommends {OURS} {PACKAGES} {" ".join(p + "-" for p in ("lvm2-lockd", "dlm-controld") if p not in PACKAGES)}
 systemctl enable --now corosync clusterfs multipathd iscsid.socket open-iscsi {UNITS}
