@@ -5,7 +5,7 @@
  *
  * The doctor shows the list of problems (problem/problem.h), and makes checks of its own that are too expensive for
  * each round of the alarms. To add one of these, write a function in doctor-checks.c and a row in its table. It runs in
- * a job (core/job/job.h has the rules) and may wait. Describe its codes in docs/operate.md: a test asks for them.
+ * a job (core/job/job.h has the rules) and may wait. Describe its codes in docs/codes.md: a test asks for them.
  */
 #include "base/vec.h"
 #include "core/job/job.h"

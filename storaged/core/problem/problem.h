@@ -6,8 +6,8 @@
  *
  * To add a problem, write a check and give it a row in doctor/problem-checks.c. A check has three answers:
  * problem_add(), problem_undecided(), or silence, which means that all is well. It must not be silent about what it
- * could not examine, because that ends the alarm. Describe the code in docs/operate.md, and the alarm in
- * docs/monitoring.md.
+ * could not examine, because that ends the alarm. Describe the code in docs/codes.md, and the alarm in
+ * docs/api.md.
  */
 #include "base/str.h"
 #include "base/vec.h"

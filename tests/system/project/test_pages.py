@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""docs/operate.md lists every code of `pvesm doctor`, `health` and `ceph health`; its commands and those of develop.md work."""
+"""docs/codes.md lists every code of `pvesm doctor`, `health` and `ceph health`; the commands of operate.md and develop.md work."""
 import glob
 import os
 import re
@@ -13,7 +13,7 @@ from clusterfs import ClusterfsTest, clusterfs_is_possible  # noqa: E402
 from harness import REPO, main, run, wait_until  # noqa: E402
 from qemuguest import QemuGuest, write_conf  # noqa: E402
 
-PAGE = "docs/operate.md"
+PAGE = "docs/codes.md"
 # A code is a string in capitals, and all such strings in the daemon's core and the plugins are codes, except these.
 NOT_CODES = set("""DELETE GET HEALTH_WARN KDMV KMGT LABEL LABELONE MOUNT NFS PATH_ PATH_FAILED PATH_REINSTATED POST PTTYPE PUT RUNNING STREAM TYPE
                    AUTH_FAILED CHAP CHAP_ LIO LOGGED_IN NT_STATUS_ ONLINE QEMU SMB USAGE UUID LVM ZFS MINOR_VERS_MISMATCH NO_LOCKSPACES
@@ -39,8 +39,7 @@ def codes_in_code():
 
 def codes_in_page():
     """{code: its cells}; codes that say that all is well have none."""
-    section = re.search(r"^## Codes$(.*?)^## ", read(PAGE), re.M | re.S).group(1)
-    tables, _, well = section.partition("### All is well")
+    tables, _, well = read(PAGE).partition("## All is well")
     found = {code: None for code in re.findall(r"`([A-Z][A-Z_]+)`", well)}
     for line in re.findall(r"^\| (`.*) \|$", tables, re.M):
         first, *cells = re.split(r" (?<!\\)\| ", line)
@@ -77,7 +76,7 @@ class Backup(ClusterfsTest):
 
     def as_printed(self, pattern, node):
         """Runs the command of the page that matches, on this node."""
-        line = re.search(rf"^pvesm (config {pattern}.*)$", read(PAGE), re.M).group(1).partition("#")[0]
+        line = re.search(rf"^pvesm (config {pattern}.*)$", read("docs/operate.md"), re.M).group(1).partition("#")[0]
         node.d.pvesm(*line.replace("/root/", self.tmp + "/").replace("$(date +%F)", "2026-12-20").split())
 
     def lose_all_databases(self):
