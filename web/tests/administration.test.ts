@@ -295,4 +295,8 @@ test('the version and the manual', async ({ page }) => {
   await press(link(page, 'Power fencing'));
   await see(page.locator(':target'), 'Power fencing');
   await checkAccessibility(page);
+  await press(link(page, 'write your own hook'));
+  await see(page.locator(':target'), 'Export hooks');
+  await press(link(page, 'Fence a node'));
+  await see(page, 'If only fenced nodes are left');
 });

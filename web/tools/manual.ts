@@ -1,5 +1,6 @@
 import { Marked } from 'marked';
 import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { Plugin } from 'vite';
 
 const DOCS = '../docs';
@@ -14,7 +15,7 @@ const anchorOf = (heading: string) =>
     .replaceAll(' ', '-');
 
 /** Pictures are left out, and a link to anything but another page becomes text. */
-const converter = (files: string[]) =>
+const converter = (files: string[], folder: string) =>
   new Marked({
     renderer: {
       heading({ tokens, depth, text }) {
@@ -23,7 +24,7 @@ const converter = (files: string[]) =>
       link({ href, tokens }) {
         const text = this.parser.parseInline(tokens);
         const [file = ''] = href.split('#');
-        return !file || files.includes(file)
+        return !file || files.includes(join(folder, file))
           ? `<a href="${escaped(href.replace('.md', '.html'))}">${text}</a>`
           : text;
       },
@@ -34,8 +35,8 @@ const converter = (files: string[]) =>
 
 const page = (title: string, body: string) => `<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${escaped(title)} – storaged</title><link rel="stylesheet" href="manual.css">
-<nav><a href="index.html">storaged manual</a></nav><main>${body}</main></html>
+<title>${escaped(title)} – storaged</title><link rel="stylesheet" href="/manual/manual.css">
+<nav><a href="/manual/index.html">storaged manual</a></nav><main>${body}</main></html>
 `;
 
 /** Writes docs/NAME.md as manual/NAME.html: a management network often has no way to the internet. */
@@ -45,13 +46,13 @@ export const manual = (): Plugin => ({
     // The README's tables have the pages in the order in which people need them.
     const readme = readFileSync('../README.md', 'utf8');
     const place = (file: string) => readme.indexOf(`(docs/${file})`, readme.indexOf('## Documentation'));
-    const files = readdirSync(DOCS)
-      .filter((file) => file.endsWith('.md'))
+    const files = readdirSync(DOCS, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.md') && dirname(file) !== 'decisions')
       .sort((a, b) => place(a) - place(b));
-    const marked = converter(files);
     const emit = (name: string, source: string) =>
       this.emitFile({ type: 'asset', fileName: `manual/${name}`, source });
     const write = (file: string, text: string) => {
+      const marked = converter(files, dirname(file));
       const title = /^# (.*)/m.exec(text)?.[1] ?? file;
       emit(file.replace('.md', '.html'), page(title, marked.parse(text, { async: false })));
       return `* [${title}](${file})`;
