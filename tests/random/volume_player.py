@@ -77,7 +77,7 @@ class VolumePlayer:
         if step.verb in ("write", "zero", "trim"):
             first, count, value = volumes.range_of(step, len(v.blocks))
             request = {"write": f"write -P {value}", "zero": "write -z", "trim": "discard"}[step.verb]
-            self.open(n, v, f"qemu-io -d unmap -f {self.kind.format} -c '{request} {first * BLOCK} {count * BLOCK}' -c flush \"$path\" > /dev/null")
+            self.open(n, v, f"qemu-io -d unmap -f {self.kind.format} -c '{request} {first * BLOCK} {count * BLOCK}' -c flush \"$path\" >&2")
         elif step.verb == "stream":
             self.send(n, volid, new.vmid, self.kind.stream, "--with-snapshots 1" * (self.kind.stream != "raw+size"))
         elif step.verb == "increment":

@@ -109,13 +109,21 @@ static bool can_grow(const Lvm *l, const char *name)
         return lv && lv->bytes < thin_limit(l, lv);
 }
 
+static bool is_top(const Merge *m, const char *lv)
+{
+        return str_eq(lv, m->vol->name);
+}
+
 /* The room is enough, unless QEMU writes out ranges that were only marked as zeroes. */
 static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const char *target,
                           struct storaged_error *err)
 {
         const char *source = target == child ? m->snapshot->lv : child;
-        uint64_t more = measure_need(m->l, source, target, space_used_now(m->l, source));
+        uint64_t more = measure_need(m->l, source, target, space_used_now(m->l, source)), end = 0;
 
+        /* Without a step to spare, the guest would pause at its first writes. A full group must not stop the merge. */
+        if (is_top(m, child) && layer_is_thin(m->l, target) && thin_end(m->l, target, &end, NULL) == 0)
+                (void) thin_need(m->l, target, end + more + m->l->thin_step, NULL);
         for (;; more = MAX(2 * more, m->l->thin_step)) {
                 int r = make_room(m, target, more, 0, err);
 
@@ -125,11 +133,6 @@ static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const 
                 if (r != -ENOSPC || !can_grow(m->l, target))
                         return r;
         }
-}
-
-static bool is_top(const Merge *m, const char *lv)
-{
-        return str_eq(lv, m->vol->name);
 }
 
 static void trim(const Merge *m, const char *lv)
