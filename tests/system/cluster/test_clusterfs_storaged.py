@@ -368,6 +368,7 @@ class TwoNodes(ClusterfsTest):
         n2.start()
         for n in self.nodes:
             wait_until(lambda n=n: n.is_writable() and n.quorate() and len(n.online()) == 2, f"{n.name} sees both", 60)
+        wait_until(lambda: n1.d.request("GET", "/nodes/n2/clock").status == 200, "both have their certificates", 60)
         path = os.path.join(self.tmp, "pool")
         os.makedirs(path)
         n1.d.post("/storage", type="dir", storage="pool", path=path, shared=1)
