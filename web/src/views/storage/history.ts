@@ -22,11 +22,12 @@ export function project(from: Point, { growth }: Forecast, total: number, ahead:
 }
 
 export function biggestGuests(volumes: Volume[], count: number): [label: string, bytes: number][] {
-  const guests = new Map<number, [string, number]>();
+  const guests = new Map<number | string, [string, number]>();
   for (const { vmid, guest, size = 0, used = size } of volumes) {
-    if (!vmid) continue;
-    const [label, bytes] = guests.get(vmid) ?? [String(vmid), 0];
-    guests.set(vmid, [guest?.vmid === vmid ? guestLabel(guest) : label, bytes + used]);
+    const id = guest?.guest ?? guest?.vmid ?? vmid;
+    if (!id) continue;
+    const [label, bytes] = guests.get(id) ?? [String(id), 0];
+    guests.set(id, [(guest && guestLabel(guest)) || label, bytes + used]);
   }
   return [...guests.values()].sort((a, b) => b[1] - a[1]).slice(0, count);
 }

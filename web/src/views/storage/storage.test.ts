@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { DAY } from '../../i18n/format';
-import { pointsOf, project } from './history';
+import { biggestGuests, pointsOf, project } from './history';
 import { sizeParam } from './size-param';
 import { flattenTree } from './tree';
 
@@ -32,4 +32,18 @@ test('the tree shows each snapshot once, below its parent', () => {
 test('ambiguous sizes are refused', () => {
   expect(['32', '0,5', ' 1.25 '].map(sizeParam)).toEqual(['32G', '512M', '1280M']);
   for (const text of ['', '0', '-1', '1e3', '1,000', '4T']) expect(sizeParam(text)).toBeUndefined();
+});
+
+test('a disk counts for the guest that has it, whatever VMID is in its name', () => {
+  const guest = { vmid: 0, guest: 'web01', name: 'web01' };
+  const volumes = [
+    { vmid: 102, guest, size: 2 },
+    { vmid: 105, guest, size: 3 },
+    { vmid: 105, size: 4 },
+    { size: 9 },
+  ];
+  expect(biggestGuests(volumes as Parameters<typeof biggestGuests>[0], 4)).toEqual([
+    ['web01', 5],
+    ['105', 4],
+  ]);
 });
