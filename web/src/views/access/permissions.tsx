@@ -63,7 +63,8 @@ function useFields(): Field[] {
       options: [
         ...oneOf([]),
         ...choices(
-          roles.map(({ roleid }) => roleid),
+          // Nothing here is governed by Proxmox VE's roles for networks and device mappings.
+          roles.map(({ roleid }) => roleid).filter((role) => !/^PVE(SDN|Mapping)/.test(role)),
           (role) => (roleHelp.has(role) ? `${role}: ${roleHelp(role)}` : role),
         ),
       ],
