@@ -37,6 +37,9 @@ test('a volume group', async ({ page }) => {
   await page.goto('/storage/add/lvm');
   await page.getByRole('radio', { name: 'guests' }).check();
   await add(page, 'guests');
+  await page.goto('/storage/add/lvm');
+  await see(page, 'already used by the storage guests');
+  await button(page, 'Rescan').waitFor();
 });
 
 // Creating a thin pool needs device-mapper, which this test does without.

@@ -3,6 +3,7 @@ import { path } from '../../api';
 import { size } from '../../i18n/format';
 import { arrayName, isFree, lunName } from '../san/model';
 import { useSan } from '../san/queries';
+import { RescanLink } from '../san/rescan-link';
 import { t } from './texts';
 
 const SHOWN = 4;
@@ -22,7 +23,7 @@ export function EmptyLuns() {
           </span>
         </div>
       ))}
-      {luns.length === 0 && <span className="dim">{t('noEmptyLun')}</span>}
+      <RescanLink lead={luns.length === 0 ? t('noEmptyLun') : undefined} />
       <div className="inline">
         <Link href="/storage/add/lun">{t('allLuns')}</Link>
         <Link href="/storage/add/iscsi">{t('viaPortal')}</Link>

@@ -1,6 +1,6 @@
 import { useId } from 'react';
-import { path, useCluster, useObstacle } from '../../api';
-import type { FormEntry, StorageType } from '../../api/types';
+import { path, useApi, useCluster, useObstacle } from '../../api';
+import type { Definition, FormEntry, StorageType } from '../../api/types';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { errorText } from '../../parts/feedback';
@@ -57,7 +57,12 @@ export function ScanField(props: Props) {
   const { scan, values, label, value, onChange } = props;
   const id = useId();
   const { node, data: rows, error, isRunning, repeat } = useScan(props);
-  const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describeRow(row) })) ?? [];
+  const { data: defined } = useApi<Definition[]>('/storage');
+  const describe = (row: Row) => {
+    const user = scan.kind === 'lvm' && defined?.find(({ vgname }) => vgname === row[scan.column]);
+    return [describeRow(row), user && t('usedBy', { storage: user.storage })].filter(Boolean).join(', ');
+  };
+  const choices = rows?.map((row) => ({ name: String(row[scan.column]), about: describe(row) })) ?? [];
   const isLong = choices.length > MAX_RADIOS;
   const lacksCeph = !values.monhost && error?.english.includes('monhost');
 

@@ -27,6 +27,12 @@ export const t = catalogue({
     '找到 {n} 项：输入以选择。',
     'Знайдено {n}: почніть вводити, щоб вибрати.',
   ],
+  usedBy: [
+    'already used by the storage {storage}',
+    'schon vom Speicher {storage} benutzt',
+    '已被存储 {storage} 使用',
+    'уже використовує сховище {storage}',
+  ],
   isFor: ['for {purpose}', 'für {purpose}', '用于 {purpose}', 'для {purpose}'],
   everyone: ['everyone', 'alle', '所有人', 'усіх'],
   createPool: ['Create pool', 'Pool erstellen', '创建存储池', 'Створити пул'],

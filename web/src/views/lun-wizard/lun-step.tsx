@@ -1,18 +1,16 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { useObstacle } from '../../api';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
-import { ActionButton } from '../../parts/actions';
 import { DataTable, type Column } from '../../parts/data-table';
-import { Empty, ErrorNote } from '../../parts/feedback';
+import { Empty } from '../../parts/feedback';
 import { SearchBox } from '../../parts/filter';
 import { TextField } from '../../parts/field';
 import { matches } from '../../parts/search';
 import { Marks, Named } from '../../parts/state';
-import { useRescan } from '../san/lun-actions';
 import { lunName, worstOf, wwidEnd } from '../san/model';
-import { lunPage, MODIFY } from '../san/queries';
+import { lunPage } from '../san/queries';
+import { RescanLink } from '../san/rescan-link';
 import { tellContent } from '../san/sentences';
 import { t as sanText } from '../san/texts';
 import type { San } from '../san/types';
@@ -70,27 +68,13 @@ const columnsOf = ({ draft, change }: Props): Column<Candidate>[] => [
 export function LunStep(props: Props) {
   const { san, draft, change } = props;
   const [text, setText] = useState('');
-  const obstacle = useObstacle()(MODIFY);
-  const rescan = useRescan();
   const all = candidates(san);
   const chosen = all.find(({ lun, refusal }) => lun.wwid === draft.wwid && !refusal)?.lun;
   const found = all.filter(({ lun }) => matches(text, lun.wwid, lun.name, ...(lun.storages ?? [])));
   const shown = found.filter(({ lun }, index) => index < SHOWN || lun === chosen);
   return (
     <>
-      <p className="dim">
-        {t('lunHelp')}{' '}
-        <ActionButton
-          variant="link"
-          isInline
-          obstacle={obstacle}
-          isLoading={rescan.isPending || undefined}
-          onClick={() => rescan.mutate()}
-        >
-          {sanText('rescan')}
-        </ActionButton>
-      </p>
-      <ErrorNote error={rescan.error} />
+      <RescanLink lead={t('lunHelp')} />
       {all.length > SHOWN && (
         <SearchBox
           aria-label={sanText('filter')}
