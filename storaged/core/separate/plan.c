@@ -3,6 +3,7 @@
 #include "cluster/membership.h"
 #include "core/fencing/upkeep.h"
 #include "core/ha/store/store.h"
+#include "core/isolate/isolate.h"
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
 #include "core/nodes/stream.h"
@@ -266,17 +267,31 @@ static int ask_survey(Job *j, const char *node, json_object *target, SeparatePla
         return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
 }
 
-int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
+static json_object *describe_copies(const SeparateVolumes *moved)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        VEC_EACH (v, moved)
+                if (v->target && json_push(json_ensure(args, "copies", json_object_new_array),
+                                           json_object_new_string(v->target)) < 0)
+                        return NULL;
+        return TAKE(args);
+}
+
+int plan_survey(Job *j, const char *node, const StorageConfig *target, const SeparateVolumes *moved, SeparatePlan *ret,
+                struct storaged_error *err)
 {
         AUTO(freep) char *section = target ? identity_section(target) : NULL;
-        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
+        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section)
+                          : moved ? describe_copies(moved)
+                                  : NULL;
         const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
         const Core *c = job_get_core(j);
         int r;
 
         if (!membership_find(c->members, node))
                 return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
-        r = (target && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
+        r = ((target || moved) && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
         if (r < 0 || findings_check(ret, NULL) < 0)
                 return r;
         r = ask_survey(j, node, args, ret, err);
@@ -297,10 +312,14 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
         if (!request->target.storage)
                 return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
         r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
-        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
+        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), NULL, ret, err);
         if (r >= 0 &&
             (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
                 r = error_oom(err);
+        if (r >= 0 && ret->has_votes && job_isolate_check(j, request->node, err) < 0) {
+                finding_add(ret, FINDING_NODE_NOT_READY, "%s", err->text);
+                finding_set_remedy(ret, "correct that first: isolate would refuse it");
+        }
         if (r >= 0 && ret->has_votes)
                 r = target_plan(j, request, ret, err);
         if (r < 0)

@@ -18,7 +18,7 @@
 typedef struct Survey {
         Core *core;
         SeparatePlan plan;
-        Inventory here, everyone;
+        Inventory here;
         Config *preview;
         const StorageConfig *target; /* in that; NULL: no move is planned */
         MoveSurvey moves;            /* of `storage` */
@@ -31,7 +31,6 @@ static void survey_deinit(Survey *v)
         separate_plan_deinit(&v->plan);
         separate_volumes_deinit(&v->content);
         inventory_deinit(&v->here);
-        inventory_deinit(&v->everyone);
         inventory_deinit(&v->moves.guests);
         config_freep(&v->preview);
 }
@@ -101,6 +100,14 @@ static bool is_related(const Survey *v, const SeparateVolume *volume)
         return false;
 }
 
+/* A guest with only a clone of it does not count. */
+static bool stays_with(const Survey *v, const Guest *g, const char *volid)
+{
+        const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, volid);
+
+        return n && n->role != NEED_BACKING;
+}
+
 /* Its base, and the guests of other nodes that use it or a clone of it. */
 static int add_relatives(Survey *v, SeparateVolume *row)
 {
@@ -119,22 +126,23 @@ static int add_relatives(Survey *v, SeparateVolume *row)
                         finding_add(&v->plan, FINDING_FULL_CLONE,
                                     "linked clone '%s' takes a copy of its base's data along", row->volid);
         }
-        INVENTORY_EACH (g, &v->everyone) {
-                const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, row->volid);
-
-                if (!n || n->role == NEED_BACKING) /* its clone is listed above */
-                        continue;
-                if (json_push(row->shared_with, json_object_new_uint64(g->vmid)) < 0)
+        INVENTORY_EACH (g, &v->moves.guests)
+                if (g->vmid > 0 && stays_with(v, g, row->volid) &&
+                    json_push(row->shared_with, json_object_new_uint64(g->vmid)) < 0)
                         return -ENOMEM;
-                if (row->action == ACTION_MOVE)
-                        finding_add(&v->plan, FINDING_VOLUME_SHARED,
-                                    "volume '%s' is also used by guest %s on node '%s'", row->volid, g->id, g->node);
-        }
         return 0;
 }
 
-static void add_obstacle(SeparatePlan *plan, const char *volid, const MovePlan *move)
+static void add_obstacle(Survey *v, const char *volid, const MovePlan *move)
 {
+        SeparatePlan *plan = &v->plan;
+
+        INVENTORY_EACH (g, &v->moves.guests)
+                if (!move->is_possible && stays_with(v, g, volid)) {
+                        finding_add(plan, FINDING_VOLUME_SHARED, "volume '%s' is also used by guest %s on node '%s'",
+                                    volid, g->id, g->node);
+                        return;
+                }
         if (move->obstacle == OBSTACLE_SNAPSHOTS) {
                 finding_add(plan, FINDING_SNAPSHOTS, "volume '%s': %s", volid, move->reason);
         } else if (move->obstacle == OBSTACLE_CONTENT) {
@@ -146,13 +154,12 @@ static void add_obstacle(SeparatePlan *plan, const char *volid, const MovePlan *
 }
 
 /* What the move itself would refuse, and the room that it would take. */
-static int check_move(Job *j, Survey *v, const SeparateVolume *row, struct storaged_error *err)
+static int check_move(Job *j, Survey *v, SeparateVolume *row, struct storaged_error *err)
 {
         const StorageConfig *target = v->target;
         AUTO(source_deinit) Source source = { 0 };
         AUTO(plan_deinit) MovePlan move = { 0 };
-        int r = job_move_survey(j, v->storage, &v->moves, err)
-                        ?: source_read(j, &v->moves.guests, row->volid, &source, err);
+        int r = source_read(j, &v->moves.guests, row->volid, &source, err);
 
         if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)) &&
             str_printf(&source.base, "%s%s", target->id, strchr(row->base, ':')) < 0)
@@ -160,7 +167,8 @@ static int check_move(Job *j, Survey *v, const SeparateVolume *row, struct stora
         if (r < 0 || plan_preview(j, &source, target, &move, err) < 0)
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
         else
-                add_obstacle(&v->plan, row->volid, &move);
+                add_obstacle(v, row->volid, &move);
+        row->snapshots = source.snapshots.n;
         v->plan.needed += MAX(move.needed, 1);
         return job_check_stop(j, err);
 }
@@ -183,34 +191,22 @@ static bool check_users(Survey *v, const SeparateVolume *volume)
         return is_live;
 }
 
-static int count_snapshots(Job *j, const Survey *v, SeparateVolume *row, struct storaged_error *err)
-{
-        VolumeCall list = { .op = VOLUME_LIST_SNAPSHOTS,
-                            .storage = v->storage,
-                            .volname = row->volid + strlen(v->storage) + 1 };
-        AUTO_JSON *snapshots = NULL;
-        int r = job_volume(j, &list, &snapshots, err);
-
-        row->snapshots = json_count_rows(snapshots) - (json_find_row(snapshots, "name", "current") ? 1 : 0);
-        return r == -EOPNOTSUPP ? 0 : r;
-}
-
 /* g NULL: no guest of the node has it. */
 static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
 {
         AUTO(separate_volume_deinit)
         SeparateVolume row = { .size = listed->size };
-        int r;
 
+        if (v->target && job_move_survey(j, v->storage, &v->moves, err) < 0) {
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+                v->target = NULL;
+        }
         if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
             str_set(&row.format, listed->format) < 0)
                 return error_oom(err);
         row.vmid = g && g->vmid > 0 ? g->vmid : listed->vmid;
         row.has_vmid = listed->has_vmid || row.vmid > 0;
         row.action = !g ? ACTION_STAY : is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
-        r = row.action == ACTION_MOVE ? count_snapshots(j, v, &row, err) : 0;
-        if (r < 0)
-                return r;
         row.is_live = check_users(v, &row);
         if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
                 return error_oom(err);
@@ -226,7 +222,7 @@ static void check_references(Survey *v)
         INVENTORY_EACH (g, &v->here)
                 GUEST_EACH_NEED (n, g)
                         if (volid_is_on(n->volid, v->storage) && find_own(g, n->volid) == n &&
-                            !find_volume(&v->content, n->volid))
+                            !volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
                                 finding_add(&v->plan, FINDING_VOLUME_MISSING,
                                             "guest %s refers to '%s', which node '%s' can't find", g->id, n->volid,
                                             v->core->node);
@@ -328,7 +324,7 @@ static bool is_on_storage(const Core *c, const Need *n, const StorageConfig *s)
                         is_mounted_below(n->path, dir));
 }
 
-static const StorageConfig *find_storage(const Core *c, const Need *n)
+const StorageConfig *survey_find_storage(const Core *c, const Need *n)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (side_is_cluster(c->config->storages[i], c->node) && is_on_storage(c, n, c->config->storages[i]))
@@ -373,7 +369,7 @@ static void check_needs(const Core *c, const Inventory *guests, SeparatePlan *pl
 {
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_NEED (n, g) {
-                        const StorageConfig *s = find_storage(c, n);
+                        const StorageConfig *s = survey_find_storage(c, n);
                         bool is_listed = s && is_taken_along(plan, n);
 
                         if (!s || follows_another(plan, g, n))
@@ -452,9 +448,17 @@ static int check_ceph_daemons(Survey *v)
 
 static int add_node(Survey *v)
 {
-        INVENTORY_EACH (g, &v->here)
+        INVENTORY_EACH (g, &v->here) {
+                const StorageConfig *s = config_find(v->core->config, g->state_storage ?: "");
+
                 if (add_guest(&v->plan, g) < 0)
                         return -ENOMEM;
+                if (s && side_is_cluster(s, v->core->node)) {
+                        finding_add(&v->plan, FINDING_GUEST_FILE, "guest %s saves its memory on storage '%s'", g->id,
+                                    s->id);
+                        finding_set_remedy(&v->plan, "remove vmstatestorage from its configuration");
+                }
+        }
         return str_set(&v->plan.node, v->core->node) ?: check_ceph_daemons(v);
 }
 
@@ -478,8 +482,6 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
 
         if (r >= 0)
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
-        if (r >= 0)
-                r = job_inventory_of_configs(j, NULL, &v.everyone, err);
         if (r >= 0 && add_node(&v) < 0)
                 r = error_oom(err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
@@ -489,7 +491,9 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         if (r < 0)
                 return r;
         check_needs(v.core, &v.here, &v.plan);
-        r = job_aside(j, check_tickets, &v.plan, err);
+        JSON_EACH (volid, json_get(args, "copies"))
+                volumes_check_copy(j, &v.here, json_object_get_string(volid) ?: "", &v.plan);
+        r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);
         if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
                 return error_oom(err);
         return r;

@@ -179,6 +179,22 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
         return 0;
 }
 
+/* A copy keeps its name. */
+static void check_names(Job *j, const char *storage, SeparatePlan *plan)
+{
+        VEC_EACH (v, &plan->volumes) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO(freep) char *copy = NULL;
+
+                if (v->action != ACTION_COPY || str_printf(&copy, "%s%s", storage, strchrnul(v->volid, ':')) < 0 ||
+                    job_node_call(j, &(NodeCall) { plan->node, "GET", { "storage", storage, "content", copy } }, NULL,
+                                  &why) < 0)
+                        continue;
+                finding_add(plan, FINDING_GUEST_FILE, "volume '%s' exists already", copy);
+                finding_set_remedy(plan, "let the guests use it, or delete it");
+        }
+}
+
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(config_freep) Config *config = NULL;
@@ -195,6 +211,8 @@ int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, stru
         r = str_set(&plan->type, target->type_name) < 0
                     ? error_oom(err)
                     : (request->target.wwid ? try_lun : try_storage)(j, request, plan, err);
+        if (!request->target.type)
+                check_names(j, target->id, plan);
         if (plan->has_avail && plan->avail < needed)
                 finding_add(plan, FINDING_TARGET_FULL, "storage '%s' has %llu MiB free, and the volumes have %llu MiB",
                             target->id, (unsigned long long) plan->avail >> 20, (unsigned long long) needed >> 20);

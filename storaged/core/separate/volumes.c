@@ -9,6 +9,8 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
+#include "core/guest/agent.h"
+#include "core/guest/ceph-login.h"
 #include "core/guest/inventory.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
@@ -172,7 +174,7 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
 
 /* --- ISO images and snippets are copied, because other guests may need them */
 
-static int find_path(Job *j, const char *volid, char **ret, struct storaged_error *err)
+int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err)
 {
         char id[STORAGE_ID_MAX];
         VolumeCall call = { .op = VOLUME_PATH, .storage = id };
@@ -197,9 +199,9 @@ int attributes_work(Job *j, void *given, json_object **ret, struct storaged_erro
 
         (void) ret;
         if (r >= 0)
-                r = find_path(j, original, &from, err);
+                r = volumes_find_path(j, original, &from, err);
         if (r >= 0)
-                r = find_path(j, copy, &to, err);
+                r = volumes_find_path(j, copy, &to, err);
         s = r < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
         if (!s)
                 return err->code;
@@ -223,7 +225,7 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                              .with_snapshots = true };
         AUTO(inventory_deinit) Inventory here = { 0 };
         AUTO(freep) char *path = NULL;
-        int r = find_path(j, pair.to, &path, err);
+        int r = volumes_find_path(j, pair.to, &path, err);
 
         (void) ret;
         if (r >= 0)
@@ -273,12 +275,55 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
         return r < 0 || !upid ? r : follow(j, s, json_object_get_string(upid), &(TaskShare) { 0 }, NULL, err);
 }
 
+/* --- weeks may lie between a move and the deletion of its old volume */
+
+static int open_copy(Job *j, const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        char id[STORAGE_ID_MAX];
+        int r = move_stat(j, volid, &stat, err);
+
+        if (r >= 0 && !g->is_running && str_eq(stat.format, "invalid"))
+                return error_set(err, -EBADMSG, "its header can't be read");
+        if (r < 0 || g->owner != GUEST_LIBVIRT || !need_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
+                return r;
+        get_storage(volid, id);
+        if (!path_is_local(stat.path))
+                return job_ceph_login_check(j, id, err);
+        return job_guest_agent(j, g, NULL, "grant", TEXTS("path", stat.path, "disk", n->slot), NULL, err);
+}
+
+void volumes_check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan)
+{
+        INVENTORY_EACH (g, guests) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const Need *n = guest_find_need(g, volid);
+
+                if (!n || open_copy(j, g, n, volid, &why) >= 0)
+                        continue;
+                finding_add(plan, FINDING_VOLUME_MISSING, "guest %s can't open '%s' (%s)", g->id, volid, why.text);
+                finding_set_remedy(plan, "repair that, or remove it from the guest's configuration");
+        }
+}
+
+/* Not every guest has a definition. If a copy is gone, its old volume may be all that is left. */
+static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        int r = v->action == ACTION_MOVE && v->target ? ask_volume(j, s, "GET", v->target, NULL, err) : 0;
+
+        v->has_kept = v->is_kept = r == -ENOENT;
+        if (v->is_kept)
+                separation_log(j, s, "  %s no longer exists; %s is kept", v->target, v->volid);
+        return v->is_kept ? 0 : r;
+}
+
 /* --- the steps */
 
 static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
         const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
-        int r = plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err);
+        int r = s->phase == SEPARATE_MOVE ? plan_survey(j, s->node, target, NULL, ret, err)
+                                          : plan_survey(j, s->node, NULL, &s->volumes, ret, err);
 
         return r < 0 ? r : findings_check(ret, err);
 }
@@ -321,7 +366,8 @@ int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
                                          "a guest of node '%s' uses '%s': run pvesm separate move %s again", s->node,
                                          v->volid, s->node);
                 }
-        return separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
+        r = each_volume(j, s, BASES_FIRST, note_lost_copy, err);
+        return r < 0 ? r : separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
 }
 
 int delete_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
@@ -426,6 +472,8 @@ static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storag
         const char *volname;
         int r = volid_split(v->volid, id, &volname, err);
 
+        if (v->is_kept)
+                return 0;
         if (r >= 0)
                 r = side_get_others(c, config_find(c->config, id), s->node, &nodes, err);
         return r < 0 ? r

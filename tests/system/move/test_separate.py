@@ -62,7 +62,7 @@ class Plan(SeparateTest):
     def test_each_finding(self):
         self.begin()
         self.volid, self.seen = self.add_guest(101, "qcow2"), set()
-        for case in (self.managers, self.guests, self.running_guests, self.volumes, self.shared_storages, self.targets,
+        for case in (self.managers, self.guests, self.other_names, self.running_guests, self.volumes, self.shared_storages, self.targets,
                      self.other_work, self.members):
             with self.subTest(case.__name__):
                 wait_until(lambda: not self.plan()["blockers"], "the plan has no blockers", 60, 0.2)
@@ -146,6 +146,24 @@ class Plan(SeparateTest):
         with self.file(self.conf(101), f"scsi1: {overlay}\n"):
             self.blocks("GUEST_FILE", "sh:555/vm-555-disk-0.raw")
 
+    def other_names(self):
+        d = self.node.d
+        d.pvesm("add", "dir", "mine", "--path", self.server + "/n3", "--nodes", "n3", "--content", "images")
+        volid = d.alloc("mine", 400)
+        self.node.path("var/lib/vz/images/400").symlink_to(self.server + "/n3/images/400")
+        for name in volid, volid.replace("mine", "local"):
+            with self.file(self.conf(101), f"scsi1: {name}\n"):
+                self.blocks("GUEST_FILE", f"may lose '{name}' when the node is cut off from storage 'sh'")
+        d.pvesm("remove", "mine")
+        with self.file(self.conf(101), "scsi1: /dev/rbd/site/web\n"):
+            self.assertEqual(self.plan()["blockers"], [])
+            with self.file("storage.cfg", "\nrbd: pool\n\tmonhost 10.77.0.1\n\tpool vms\n\tnodes n2\n"):
+                self.blocks("GUEST_FILE", "cut off from storage 'pool'")
+        with self.file(self.conf(101), "vmstatestorage: sh\n"):
+            self.blocks("GUEST_FILE", "saves its memory")
+        with self.file(d.path(ISO), "x"), self.file(d.path("local:iso/setup.iso"), "y"), self.file(self.conf(101), f"ide2: {ISO},media=cdrom\n"):
+            self.blocks("GUEST_FILE", "'local:iso/setup.iso' exists already", storage="local")
+
     def running_guests(self):
         d = self.node.d
         d.pvesm("snapshot", self.volid, "before")
@@ -197,6 +215,11 @@ class Plan(SeparateTest):
         self.first.d.pvesm("separate", "abort", "n2", timeout=PATIENCE)
 
     def members(self):
+        for name in "n1", "n2":
+            self.node.pvecm("votes", name, "0")
+        self.blocks("NODE_NOT_READY", "only node 'n3' has a vote")
+        for name in "n1", "n2":
+            self.node.pvecm("votes", name, "1")
         self.nodes[1].d.stop()
         self.blocks("NODE_NOT_READY", "n2")
         self.nodes[1].service("stop", "corosync")
@@ -236,13 +259,22 @@ class Story(SeparateTest):
         self.abort_brings_all_back()
         base, clone = self.add_template(130, self.node, {131: self.first})
         self.commands_keep_their_order()
+        original = self.lose_a_copy()
         self.separate("isolate")
-        self.check_separated(left=[ISO, BACKUP, foreign, base, clone])
+        self.check_separated(left=[ISO, BACKUP, foreign, base, clone, original])
         self.first.d.pvesm("activate", clone)
         self.assertIn("solo:iso/setup.iso", self.conf(101).read_text())
         self.assertIn("before", self.node.d.pvesm("snapshots", self.disk(101)).out)
         self.assertIn("base-110", qemu_img_info(self.node.d.path(self.disk(111)))["backing-filename"])
         self.refuses("abort", "can't be undone")
+
+    def lose_a_copy(self):
+        copy = self.disk(102)
+        os.unlink(self.node.d.path(copy))
+        self.refuses("isolate", f"guest 102 can't open '{copy}'")
+        self.conf(102).unlink()
+        del self.patterns[102]
+        return copy.replace("solo:", "sh:")
 
     def plan_changes_nothing(self, foreign):
         before, plan = self.first.d.config_text(), self.plan(**TARGET, bwlimit=1024)

@@ -76,11 +76,25 @@ class WithLibvirt(SeparateTest):
         self.virsh("db", "start")
         self.put(3)
 
+    def lock_qemu_out(self):
+        """Root can still open the copy."""
+        self.virsh("db", "destroy")
+        xml, file = self.virsh("db", "dumpxml"), Path(self.tmp, "db.xml")
+        file.write_text(xml.replace("</devices>", "</devices><seclabel type='static' model='dac'><label>+1:+1</label></seclabel>"))
+        self.libvirtds[self.node].virsh("define", str(file))
+        self.node.path("mnt/pve/solo/images/102").chmod(0o700)
+        self.refuses("verify", "QEMU's user 1 may not open")
+        self.node.path("mnt/pve/solo/images/102").chmod(0o755)
+        file.write_text(xml)
+        self.libvirtds[self.node].virsh("define", str(file))
+        self.virsh("db", "start")
+
     def test_the_guests_of_both_sides_start_with_their_data(self):
         self.define_domain(self.node, "gold", self.gold)
         self.move()
         self.separate("detach")
         self.revoke()
+        self.lock_qemu_out()
         for phase in "verify", "isolate":
             self.separate(phase)
         wait_until(lambda: self.status(self.node)["state"] == "done", "the node has run its steps", PATIENCE, 0.1)
