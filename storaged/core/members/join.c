@@ -7,12 +7,15 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "cluster/pinned-call.h"
+#include "core/config/config.h"
 #include "core/guest/definitions.h"
 #include "core/job/thread.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
 #include "core/members/bootstrap.h"
 #include "core/members/files.h"
+#include "core/volume/volume.h"
+#include "wire/json-rows.h"
 #include "wire/protocol/join.h"
 
 #define DEFAULT_PORT "8006"
@@ -56,6 +59,32 @@ static int find_domain(Job *j, char **ret, struct storaged_error *err)
         return r;
 }
 
+/* A guest of plain QEMU has no definition, so only its disks show it. The cluster may have the shared storages, too. */
+static int add_own_disks(Job *j, StrBuf *reasons, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (!str_eq(s->id, "local") && (!s->is_shared || s->nodes.n == 1) &&
+                    (s->contents & STORAGED_CONTENT_IMAGES) && storage_config_is_usable_on(s, c->node) &&
+                    strlist_adds(&ids, s->id) < 0)
+                        return error_oom(err);
+        }
+        VEC_EACH (id, &ids) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO_JSON *rows = NULL;
+
+                if (job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = *id }, &rows, &why) < 0)
+                        strbuf_addf(reasons, "its storage '%s' can't be listed; ", *id);
+                else if (json_find_row(rows, "content", "images"))
+                        strbuf_addf(reasons, "its storage '%s' has disks; ", *id);
+        }
+        return job_check_stop(j, err);
+}
+
 /* Reports all reasons together. */
 static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
 {
@@ -72,6 +101,8 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
                 r = find_domain(j, &guest, err);
         if (r >= 0)
                 r = job_member_find(j, leases, &lease, err);
+        if (r >= 0 && !guest && !is_forced)
+                r = add_own_disks(j, &reasons, err);
         if (r < 0)
                 return r;
         (void) membership_get_members(c->members, &n_members);

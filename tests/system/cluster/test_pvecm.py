@@ -153,6 +153,8 @@ class Growing(MachinesTest):
         domain.write_text(f"<domain><name>web</name><devices><disk><source file='{disk}'/></disk></devices></domain>")
         self.pvecm_refused(n2, f"add --token {n1.token()}", "it has guests (web, on solo:")
         domain.unlink()
+        n2.d.alloc("solo", 100)
+        self.pvecm_refused(n2, f"add --token {n1.token()}", "its storage 'solo' has disks")
         n2.d.pvesm("remove", "solo")
         guest = n2.path("etc/pve/nodes/n2/qemu-server/100.conf")
         run("install", "-D", "/dev/null", guest)
