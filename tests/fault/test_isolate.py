@@ -13,6 +13,7 @@ from harness import REPO, main, wait_until
 from leaving import KEYS, OURS, LeavingTest, kill_at
 from separating import PATIENCE, SeparateTest
 
+CEPH_ADMIN = "etc/pve/priv/ceph.client.admin.keyring"
 WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/core/isolate/leave.c").read_text())
 ON_NODE = ["isolate.kept", *WAY_OUT, "isolate.node-cleaned", "isolate.identity", "rotate.node-key.announced", "rotate.node-key.switched"]
 
@@ -20,7 +21,10 @@ ON_NODE = ["isolate.kept", *WAY_OUT, "isolate.node-cleaned", "isolate.identity",
 class Isolate(LeavingTest, SeparateTest):
     def prepare(self, device=False):
         self.begin(device)
+        self.first.path("etc/pve/firewall").mkdir()
+        self.first.path(CEPH_ADMIN).write_text("key")
         for n in self.nodes:
+            self.first.path(f"etc/pve/firewall/{100 + n.id}.fw").write_text("[RULES]")
             self.define(100 + n.id, "name: guest\n", n)
             self.first.d.pvesm("fence-device", "add", n.name, "--agent", f"fence_missing{n.id}")
         self.first.path("etc/pve/priv/authorized_keys").write_text("".join(f"key root@{n.name}\n" for n in self.nodes) + "key ann@desk\n")
@@ -45,13 +49,16 @@ class Isolate(LeavingTest, SeparateTest):
         self.assertEqual(self.identity(self.first), self.old_identity)
         self.assertNotIn(self.identity(self.node), ("", self.old_identity))
         self.assertFalse(self.old_keys & {self.node.path(key).read_bytes() for key in KEYS[1:]})
+        self.assertEqual([n.path(CEPH_ADMIN).exists() for n in (self.first, self.node)], [True, False])
+        self.assertFalse(self.first.path(f"{OURS}/running/{self.node.name}.json").exists())
         for side in self.rest, [self.node]:
+            self.assertEqual(sorted(os.listdir(side[0].path("etc/pve/firewall"))), [f"{100 + n.id}.fw" for n in side])
             self.assertEqual(sorted(os.listdir(side[0].path("etc/pve/nodes"))), [n.name for n in side])
             self.assertEqual(side[0].path("etc/pve/priv/authorized_keys").read_text().split()[1::2],
                              [f"root@{n.name}" for n in side] + ["ann@desk"])
             with tarfile.open(side[0].path(f"var/lib/storaged/backup/before-separating-{self.node.name}.tar.gz")) as archive:
                 self.assertEqual(sum("/qemu-server/" in name for name in archive.getnames()), len(self.nodes))
-                self.assertNotIn("fence-devices.cfg", " ".join(archive.getnames()))
+                self.assertNotRegex(" ".join(archive.getnames()), r"priv/|\.key")
                 self.assertEqual(os.stat(archive.name).st_mode & 0o777, 0o600)
         self.node.power_off()
         self.node.boot()

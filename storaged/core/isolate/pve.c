@@ -14,29 +14,49 @@ static void log_steps_of_node(const Job *j, const char *node)
         job_log(j, "    systemctl stop pve-ha-lrm pve-ha-crm pve-cluster corosync");
         job_log(j, "    systemd-run --unit pmxcfs-local --service-type forking pmxcfs -l");
         job_log(j, "    rm -f " FILE_SHARED_CONF " " FILE_OWN_CONF " " FILE_AUTHKEY " /etc/pve/ha/resources.cfg");
+        /* With the same keys, a login on one side would be valid on the other. */
+        job_log(j, "    rm -f /etc/pve/authkey.pub* /etc/pve/pve-root-ca.pem /etc/pve/pve-www.key "
+                   "/etc/pve/local/pve-ssl.*");
+        job_log(j, "    rm -f /etc/pve/priv/authkey.key /etc/pve/priv/pve-root-ca.*");
         job_log(j, "    systemctl stop pmxcfs-local");
         job_log(j, "    systemctl start pve-cluster");
+        job_log(j, "    pvecm updatecerts && systemctl reload-or-restart pvedaemon pveproxy");
         job_log(j, "    pvesm separate isolate %s --confirm %s && systemctl start pve-ha-crm pve-ha-lrm", node, node);
 }
 
-static void log_steps_of_cluster(const Job *j, const char *node)
+/* The votes of the others, if those alone are no quorum; else 0. */
+static uint32_t count_minority(const Core *c, const char *node)
 {
-        const Core *c = job_get_core(j);
         size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n), *leaving = membership_find(c->members, node);
+        uint32_t votes = 0;
 
-        (void) membership_get_members(c->members, &n);
-        job_log(j, "Then, on node %s:", c->node);
-        if (n == 2)
-                job_log(j, "    pvecm expected 1");
-        job_log(j, "    pvecm delnode %s", node);
-        job_log(j, "    pvesm separate isolate %s --confirm %s", node, node);
+        for (size_t i = 0; i < n; i++)
+                votes += str_eq(members[i].name, node) ? 0 : members[i].votes;
+        return leaving && votes <= leaving->votes ? votes : 0;
 }
 
 void isolate_log_pve_steps(const Job *j, const char *node)
 {
+        const Core *c = job_get_core(j);
+        const uint32_t minority = count_minority(c, node);
+
+        if (minority > 0) {
+                job_log(j, "First, on each node that stays, or HA resets it while it has no quorum:");
+                job_log(j, "    systemctl stop pve-ha-lrm pve-ha-crm");
+        }
         log_steps_of_node(j, node);
-        if (!str_eq(job_get_core(j)->node, node))
-                log_steps_of_cluster(j, node);
+        if (str_eq(c->node, node))
+                return;
+        job_log(j, "Then, on node %s:", c->node);
+        if (minority > 0)
+                job_log(j, "    pvecm expected %u", (unsigned) minority);
+        job_log(j, "    pvecm delnode %s", node);
+        job_log(j, "    pvesm separate isolate %s --confirm %s", node, node);
+        if (minority > 0) {
+                job_log(j, "Last, on each node that stays:");
+                job_log(j, "    systemctl start pve-ha-crm pve-ha-lrm");
+        }
 }
 
 static int fail_incomplete(const Job *j, const char *node, const char *file, struct storaged_error *err)

@@ -27,7 +27,8 @@
 /* Besides the records: of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
 static const char *const cluster_only[] = {
         "/etc/corosync/qdevice/net/nssdb", "/etc/pve/cluster.cfg",      "/etc/pve/ha",
-        "/etc/pve/replication.cfg",        "/etc/pve/priv/known_hosts",
+        "/etc/pve/replication.cfg",        "/etc/pve/priv/known_hosts", "/etc/pve/priv/ceph.client.admin.keyring",
+        "/etc/pve/priv/ceph.mon.keyring",
 };
 
 int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
@@ -40,8 +41,8 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
                                path,
                                "--ignore-failed-read",
                                "--exclude=./.*",
-                               "--exclude=./priv/lock",
-                               "--exclude=fence-devices.cfg", /* its passwords switch the other side off */
+                               "--exclude=priv", /* it would keep the other side's secrets */
+                               "--exclude=*.key",
                                "-C",
                                c->paths.cluster,
                                ".",
@@ -144,6 +145,13 @@ static int forget_guests(Job *j, const char *node, const char *kind, struct stor
         int r = str_printf(&dir, "/etc/pve/nodes/%s/%s", node, kind) < 0 ? error_oom(err)
                                                                          : job_member_list(j, dir, &files, err);
 
+        VEC_EACH (file, &files) {
+                char rules[32];
+
+                (void) snprintf(rules, sizeof(rules), "%lu.fw", strtoul(*file, NULL, 10));
+                if (r >= 0 && str_ends_with(*file, ".conf"))
+                        r = remove_entry(j, "/etc/pve/firewall", rules, err);
+        }
         return r < 0 || files.n == 0 ? r : job_edit_users(j, drop_rights, &files, err);
 }
 
@@ -292,6 +300,17 @@ static int drop_fence_device(Job *j, const char *node, struct storaged_error *er
         return r == -ENOENT ? 0 : r;
 }
 
+static int drop_published(Job *j, enum record_kind kind, const char *node, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = record_kinds[kind].flags & RECORD_OF_NODE ? job_record_list(j, kind, &records, err) : 0;
+
+        VEC_EACH (record, &records)
+                if (r >= 0 && str_eq(json_get_string(record->data, "node") ?: record->name, node))
+                        r = job_record_remove(j, kind, record->name, NULL, err);
+        return r;
+}
+
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
@@ -303,6 +322,8 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
                 r = drop_records(j, node, err);
         if (r >= 0)
                 r = drop_fence_device(j, node, err) ?: forget_node(j, node, err);
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                r = drop_published(j, kind, node, err);
         (void) fault_point("isolate.cluster-cleaned");
         return r < 0 ? r : remove_records(j, RECORD_ISOLATION, node, err);
 }

@@ -134,6 +134,8 @@ enum {
                 1 << 8,             /* named after a storage or its volume: only the side with that storage keeps it */
         RECORD_BOTH_SIDES = 1 << 9, /* each side keeps its copy */
         RECORD_RENEWED = 1 << 10,   /* an identity, key or lock: core/isolate replaces it */
+
+        RECORD_OF_NODE = 1 << 11, /* besides: the cluster drops those that have the node as their name or "node" */
 };
 
 struct Work;

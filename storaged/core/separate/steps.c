@@ -26,6 +26,16 @@ static int forget_storages(Job *j, void *s, struct storaged_error *err)
         return r;
 }
 
+static int clean_node(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        int r = job_isolate_clean_node(j, s->node, err);
+
+        return r < 0 ? r
+                     : separation_found(s, "change this node's passwords, tokens, storage keys and fence device "
+                                           "password; remove the cluster's keys from /etc/ceph and libvirt");
+}
+
 /* clang-format off */
 #define ISOLATION(name) \
         static int name(Job *j, void *s, struct storaged_error *err) \
@@ -36,7 +46,6 @@ ISOLATION(restore_device)
 ISOLATION(take_vote)
 ISOLATION(return_vote)
 ISOLATION(leave)
-ISOLATION(clean_node)
 ISOLATION(remove_node)
 ISOLATION(renew_keys)
 ISOLATION(clean_cluster)

@@ -357,6 +357,21 @@ class ProxmoxVe(SeparateTest):
         local.unlink()
         n.service("start", "clusterfs")
 
+    def test_ha_is_stopped_where_the_quorum_will_be_lost(self):
+        self.begin()
+        self.first.pvecm("votes", "n3", "2")
+        for n in self.nodes:
+            run("install", "-D", "/dev/null", n.path("usr/bin/pmxcfs"))
+        for phase in "prepare", "move", "detach":
+            self.separate(phase)
+        self.revoke()
+        self.separate("verify")
+        self.assertRegex(self.separate("isolate").out, r"(?s)stop pve-ha-lrm.*On node n3.*pvecm expected 2.*start pve-ha-crm")
+        self.grant(self.node)
+        for side in self.node, self.first:
+            self.separate("abort", on=side)
+        self.assertEqual((self.first.d.get("/cluster/separate"), self.storages(self.first)), ([], {"sh": None}))
+
     def test_its_steps_are_printed_and_checked(self):
         self.begin()
         self.add_guest(101)
@@ -371,7 +386,7 @@ class ProxmoxVe(SeparateTest):
             self.separate(phase)
         self.revoke()
         self.separate("verify")
-        self.assertRegex(self.separate("isolate").out, r"(?s)On node n3.*pmxcfs -l.*on node n1.*pvecm delnode n3")
+        self.assertRegex(self.separate("isolate").out, r"(?s)On node n3.*pmxcfs -l.*authkey.key.*updatecerts.*on node n1:\s+pvecm delnode n3")
         for side in self.first, self.node:
             self.refuses("isolate", "according to /etc/pve/corosync.conf", on=side)
         self.assertEqual((conf.read_text(), len(self.first.d.volids("sh"))), (before, 1))

@@ -102,6 +102,7 @@ class WithLibvirt(SeparateTest):
         for n in self.nodes:
             self.assertNotRegex(n.d.pvesm("doctor", check=False).out, "GUEST_|LEASE_|MISSING")
             self.assertEqual(n.d.pvesm("guest", "list").err, "")
+        self.assertEqual(len(os.listdir(self.first.pve + "/priv/storaged/domains")), 1)
         self.first.d.pvesm("clone", self.gold, "101")
 
     def test_an_abort_brings_the_newer_data_back(self):
