@@ -131,6 +131,7 @@ static const Duty *const duties[] = {
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &loan_duty,             /* core/thin/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
+        &move_lost_duty,        /* core/move/lost.c */
         &snapshot_duty,         /* core/snapshot/settle.c */
         &checkpoints_duty,      /* core/guest/checkpoints.c */
         &removal_duty,          /* core/volume/removal.c */

@@ -192,16 +192,6 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
         return r < 0 ? r : move_do(j, VOLUME_FREE, volid, err);
 }
 
-/* 1 if a <vmid>.conf has the volume, and only storaged can have switched its guest away from it. */
-static int is_configured(Job *j, const char *volid, bool is_source, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory configs = { 0 };
-        int r = job_inventory_of_configs(j, volid, &configs, err);
-        const Guest *g = inventory_find_configured(&configs, volid, NULL);
-
-        return r < 0 ? r : g && !(is_source && g->owner == GUEST_PVE);
-}
-
 /* The journal of a lost node is out of reach. But the other mark, or the guest, may show that this is the wrong copy.
  */
 static int refuse_outdated(Job *j, const Mark *mark, struct storaged_error *err)
@@ -210,12 +200,13 @@ static int refuse_outdated(Job *j, const Mark *mark, struct storaged_error *err)
         bool is_target = mark->state == MARK_INCOMPLETE;
         const char *other = is_target ? mark->from : mark->state == MARK_SWITCHING ? mark->to : NULL;
         AUTO(mark_deinit) Mark twin = { 0 };
+        enum move_side live = SIDE_UNKNOWN;
         int r;
 
         if (!other || marks_read(j, other, &twin, &ignored) < 0 || !str_eq(twin.id, mark->id))
                 return 0;
-        r = twin.state == MARK_MOVING ? 1 : is_configured(j, other, is_target, err);
-        if (r <= 0)
+        r = lost_find_live(j, is_target ? &twin : mark, &live, err);
+        if (r < 0 || live != (is_target ? SIDE_FROM : SIDE_TO))
                 return r;
         return error_set(
                 err, -EBUSY,

@@ -63,4 +63,4 @@ void move_list(Core *c, reply_fn fn, void *userdata);
 /* Makes a marked volume usable again; refused while a node that is online still works on its move. */
 void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata);
 /* Settles the moves that a crash of this node has interrupted, and those that could not be settled at once. */
-extern const Duty move_settle_duty;
+extern const Duty move_settle_duty, move_lost_duty;

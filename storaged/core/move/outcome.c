@@ -30,6 +30,18 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
 }
 
+enum move_side outcome_without_journal(enum mark_state source, enum guest_owner of_source, enum guest_owner of_target)
+{
+        /* qm switches its guest before it writes the configuration, which then keeps the source as an unused disk. */
+        bool names_source = of_source != GUEST_NONE && of_source != GUEST_PVE, names_target = of_target != GUEST_NONE;
+
+        if (source == MARK_MOVING)
+                return SIDE_FROM;
+        if (source != MARK_SWITCHING || names_source == names_target)
+                return SIDE_UNKNOWN;
+        return names_target ? SIDE_TO : SIDE_FROM;
+}
+
 bool outcome_is_in_config(const Move *m, const MoveDisk *d)
 {
         return m->state == MOVE_SWITCHING && guest_has_config(&d->source.use.guest);

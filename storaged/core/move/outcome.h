@@ -11,6 +11,9 @@
 /* A volume that no guest had attached. `names`: what the configuration has; it only counts while switching. */
 enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err);
 
+/* After its node was lost: by the source's mark, and by the owners of the <vmid>.conf that have each volume. */
+enum move_side outcome_without_journal(enum mark_state source, enum guest_owner of_source, enum guest_owner of_target);
+
 /* --- plain QEMU */
 
 /* Whether the guest's configuration is what says that the switch has taken place. */

@@ -56,6 +56,10 @@ bool marks_knows_copy(Job *j, const Mark *mark);
 int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
               struct storaged_error *err);
 
+/* --- lost.c */
+/* Which side is live, by the source's mark, if the move's node is lost. It may be SIDE_UNKNOWN. */
+int lost_find_live(Job *j, const Mark *source, enum move_side *ret, struct storaged_error *err);
+
 /* --- target.c */
 /* Journals d->temporary, the volume id under which the target is to be created. */
 int target_announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
@@ -69,6 +73,8 @@ int target_create(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 int target_make_template(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Deletes the target under either name, but only with proof that it is ours. Can be repeated. */
 int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
+/* The same if only the mark on d->to can be that proof. */
+int target_remove_marked(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err);
 
 /* --- copy.c */
 /* What is left of the disk's share of the progress after its snapshots were copied. */

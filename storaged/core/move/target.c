@@ -352,8 +352,13 @@ int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         if (!move_find_storage(j, d->plan.storage, err))
                 return err->code == -ENOENT && !job_get_core(j)->is_config_unknown ? 0 : err->code;
         r = d->is_marked ? 0 : claim(j, m, d, err);
-        if (r >= 0 && d->to)
-                r = marks_is_ours(j, m, d->to, err);
+        return r < 0 || !d->to ? r : target_remove_marked(j, m, d, err);
+}
+
+int target_remove_marked(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err)
+{
+        int r = marks_is_ours(j, m, d->to, err);
+
         if (r <= 0)
                 return r;
         r = remove_volume(j, d->to, err);

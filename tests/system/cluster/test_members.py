@@ -140,6 +140,22 @@ class Changes(MachinesTest):
         n1.boot()
         self.wait_cluster([n1])
 
+    def test_move_is_undone_when_its_lost_node_is_removed(self):
+        n1, n2, n3 = self.form_cluster()
+        for storage in "aa", "bb":
+            n3.d.add_dir(storage, shared=1)
+        volid = n3.d.alloc("aa", size="8M")
+        run("qemu-io", "-f", "raw", "-c", "write 0 8M", n3.d.path(volid))
+        upid = n3.d.post(n3.d.at("aa", f"/content/{volid}/move"), target_storage="bb", bwlimit=1)
+        wait_until(lambda: n3.d.get(n3.d.task(upid) + "/status").get("progress"), "the copy begins", 60)
+        n3.wait_unlocked()
+        n3.power_off()
+        self.wait_cluster([n1, n2])
+        self.assertEqual(len(n1.d.get("/nodes/n1/moves")), 2)
+        n1.pvecm("delnode", "n3", "--force")
+        wait_until(lambda: not n1.d.get("/nodes/n1/moves") and not n1.d.volids("bb"), "the move is undone", 60)
+        self.assertEqual(n1.d.volids("aa"), [volid])
+
     def test_node_with_volumes_is_not_removed_because_it_is_offline(self):
         n1, n2, n3 = self.form_cluster()
         n3.d.add_dir("pool", shared=1)

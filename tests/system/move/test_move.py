@@ -15,7 +15,7 @@ from accounts import AccessTest
 from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from moving import LOG, SIZE, Moving, Writer
 from nodes import Nodes
-from qemuguest import QemuGuest, write_conf
+from qemuguest import PATIENCE, QemuGuest, write_conf
 
 
 class Case(Moving, DaemonTest):
@@ -580,6 +580,26 @@ class TwoNodes(Moving, Nodes):
         self.configure(self.volumes[0])
         self.crash_at("committed")
         self.unmark_on_n2(*self.nodes["n2"].volids("bb"), self.volumes[0])
+
+    def remove_n1_after(self, step):
+        self.crash_at(step)
+        self.d = self.nodes["n2"]
+        self.assertEqual(len(self.marks()), 2)
+        pathlib.Path(self.cluster, "priv/storaged/removed-nodes").write_text("1 1 n1\n")
+        self.d.stop()  # a plain directory does not report that change
+        self.d = self.node("n2")
+
+    def test_unfinished_copy_of_a_removed_node_is_deleted(self):
+        self.remove_n1_after("copied")
+        wait_until(lambda: not self.marks(), "the move is undone", PATIENCE)
+        self.assertEqual((self.d.volids("bb"), self.take_over().status), ([], 200))
+
+    def test_switch_of_a_removed_node_is_finished(self):
+        self.configure(self.volumes[0])
+        self.remove_n1_after("committed")
+        wait_until(lambda: self.marks() == {self.volumes[0]: "moved"}, "the move is finished", PATIENCE)
+        self.must("n2", "activate", *self.d.volids("bb"), force=1, **{"dead-node": "n1"})
+        self.d.pvesm("free", self.volumes[0])
 
 
 class Privileges(Moving, AccessTest):

@@ -170,9 +170,22 @@ static void marks_keep_their_members(void **state)
         }
 }
 
+static void a_lost_nodes_switch_needs_a_configuration_that_tells(void **state)
+{
+        (void) state;
+        assert_int_equal(outcome_without_journal(MARK_MOVING, GUEST_NONE, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_QEMU, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_NONE, GUEST_QEMU), SIDE_TO);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_PVE, GUEST_PVE), SIDE_TO);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_PVE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_NONE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_lost_nodes_switch_needs_a_configuration_that_tells),
                 cmocka_unit_test_setup(copy_follows_the_configuration_once_it_switches, setup),
                 cmocka_unit_test_setup(notes_commit_a_guest_without_a_configuration, setup),
                 cmocka_unit_test_setup(running_qemu_outweighs_the_commit, setup),
