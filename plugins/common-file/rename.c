@@ -7,11 +7,13 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "common-file/chain.h"
 #include "common-file/holders.h"
 #include "common-file/layout.h"
 #include "common-file/listing.h"
 #include "common-file/newfile.h"
+#include "wire/backup-name.h"
 
 static int refuse_referenced(FileStore *fs, STORAGED_VOL, const char *rel, struct storaged_error *err)
 {
@@ -71,6 +73,31 @@ static int move(FileStore *fs, const char *rel, NewFile *f, STORAGED_VOL, struct
         return r;
 }
 
+static int refuse_file(STORAGED_VOL, struct storaged_error *err)
+{
+        return error_set(err, -EOPNOTSUPP, "volume \"%s\" is not a guest image and can't be renamed", vol->volname);
+}
+
+/* The copy that a move has just made: it has neither notes nor a log yet. */
+static int name_copy(FileStore *fs, STORAGED_VOL, const char *rel, const char *name,
+                     char ret_volname[static STORAGED_VOLNAME_MAX], struct storaged_error *err)
+{
+        struct storaged_volname named = { .size = sizeof(named) };
+        char to[TREE_PATH_MAX];
+        int r;
+
+        (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%.*s/%s", (int) strcspn(vol->volname, "/"), vol->volname,
+                        name);
+        r = fs->host->parse_volname(fs->host->handle, ret_volname, &named, err);
+        if (r == 0 && strcmp(named.format, vol->format) != 0) /* it was checked as that format */
+                return refuse_file(vol, err);
+        r = r ?: layout_path(fs, &named, to, err) ?: store_may_commit(fs, err);
+        if (r != 0)
+                return r;
+        r = fs->data->ops->rename(fs->data, rel, to, TREE_NO_REPLACE);
+        return r < 0 ? store_fail(fs, err, r, "create", to) : 0;
+}
+
 int filestore_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
                      char ret_volname[static STORAGED_VOLNAME_MAX], struct storaged_error *err)
 {
@@ -80,9 +107,12 @@ int filestore_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
         TreeAttr attr;
         int r;
 
-        if (!layout_is_image(vol))
-                return error_set(err, -EOPNOTSUPP, "volume \"%s\" is not a guest image and can't be renamed",
-                                 vol->volname);
+        if (!layout_is_image(vol)) {
+                if (!name || !str_skip(vol->name, MOVED_FILE_PREFIX))
+                        return refuse_file(vol, err);
+                r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA | FILESTORE_CHANGE, rel, err);
+                return r < 0 ? r : name_copy(fs, vol, rel, name, ret_volname, err);
+        }
         r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_CHANGE, rel, err);
         if (r < 0)
                 return r;

@@ -165,6 +165,28 @@ class Kills(Moving, DaemonTest):
         self.interrupt([clone], "cloned", "daemon")
         self.assertEqual((sorted(self.d.volids("bb")), self.marks()), ([copy, other], {base: "moved"}))
 
+    def test_file_that_was_just_copied_is_removed(self):
+        for name, point in (("iso/" + "ä" * 40 + "x.iso", "dir.import.linked"), ("backup/vzdump-qemu-100-2026_01_01-10_00_00.vma.zst", "move.named")):
+            pathlib.Path(self.d.path("aa:" + name)).write_text("data")
+            self.restart(f"{point}=kill")
+            self.d.pvesm("move", "aa:" + name, "bb", check=False)
+            if point == "move.named":
+                self.d.wait_dead()
+                self.start_daemon()
+            self.wait_settled()
+            self.assertEqual((os.listdir(os.path.dirname(self.d.path("bb:" + name))), self.marks()), ([], {}))
+
+    def test_recovery_spares_a_file_that_took_the_name(self):
+        source, other = (pathlib.Path(self.d.path(f"{storage}:iso/x.iso")) for storage in ("aa", "bb"))
+        source.write_text("data")
+        self.restart("move.naming=kill")
+        self.d.pvesm("move", "aa:iso/x.iso", "bb", check=False)
+        self.d.wait_dead()
+        other.write_text("data")
+        self.start_daemon()
+        self.wait_settled()
+        self.assertEqual((os.listdir(other.parent), self.marks()), (["x.iso"], {}))
+
     def test_recovery_spares_a_volume_that_took_the_name(self):
         volume, other = self.disk("aa"), "bb:100/vm-100-disk-0.raw"
         path = pathlib.Path(self.d.path(other))

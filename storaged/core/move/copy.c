@@ -363,10 +363,17 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
 /* --- as a whole */
 
+/* Plugins that are older than this trait rename only disks. No worker takes a new name that looks like an option. */
+static bool can_rename_file(const StorageConfig *s, const char *volid)
+{
+        return storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES) && type_has_op(s->type, SCHEMA_OP_RENAME) &&
+               volid_get_file_name(volid)[0] != '-';
+}
+
 static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_error *err)
 {
         const StorageConfig *to = config_find(job_get_core(j)->config, d->plan.storage);
-        bool is_image = source_is_image(&d->source);
+        bool is_renamed = source_is_image(&d->source) || can_rename_file(to, d->from);
         AUTO(freep) char *file = NULL;
         int r;
 
@@ -376,18 +383,18 @@ static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_e
                       .stream = d->plan.stream,
                       .with_snapshots = move_disk_keeps_snapshots(d) || str_eq(d->plan.stream, "qcow2+size"),
                       .needs_plain_stream = !storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS) };
-        r = is_image ? target_announce(j, m, d, err)
-                     : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(d->from, ':')), err);
+        r = is_renamed ? target_announce(j, m, d, err)
+                       : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(d->from, ':')), err);
         if (r < 0)
                 return r;
-        p->args = move_with(stream_args(j, p, is_image ? d->temporary : file), "read-back",
+        p->args = move_with(stream_args(j, p, is_renamed ? d->temporary : file), "read-back",
                             json_object_new_boolean(!m->spec->skip_verify));
         p->args = move_with(p->args, "lock-source", json_object_new_boolean(true));
         move_reach(j, m, PHASE_COPY, d->share);
         r = pass_run(j, p, err);
         if (r < 0)
                 return r;
-        return is_image ? target_name(j, m, d, err) : target_adopt(j, m, d, file, err);
+        return is_renamed ? target_name(j, m, d, err) : target_adopt(j, m, d, file, err);
 }
 
 static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct storaged_error *err)

@@ -12,12 +12,14 @@
 #include "core/config/traits.h"
 #include "core/guest/definitions.h"
 #include "core/move/name.h"
+#include "wire/backup-name.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
 
 #define CLONE_VMID_FIRST 900000000
 #define CLONE_VMIDS 99000000
 #define NAME_ATTEMPTS 8
+#define NAME_END_BYTES 64
 #define LARGE_BYTES (UINT64_C(8) << 30) /* up to this size, the tables of a qcow2 image cost next to nothing */
 
 static uint32_t get_vmid(const MoveDisk *d)
@@ -75,9 +77,23 @@ static int announce(Job *j, Move *m, MoveDisk *d, const char *clone, struct stor
         return note_name(j, m, &d->temporary, clone ?: folder, name, err);
 }
 
+/* A file that is no disk keeps its name, whose end tells its format. */
+static int announce_file(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        const char *end = volid_get_file_name(d->from);
+        AUTO(freep) char *sibling = NULL;
+        char name[DISK_NAME_SIZE];
+        int r = move_check_memory(str_printf(&sibling, "%s%s", d->plan.storage, strchr(d->from, ':')), err);
+
+        while (strlen(end) > NAME_END_BYTES || (*end & 0xc0) == 0x80) /* not within a character of UTF-8 */
+                end++;
+        (void) snprintf(name, sizeof(name), MOVED_FILE_PREFIX "%s-%s", d->id, end);
+        return r < 0 ? r : note_name(j, m, &d->temporary, sibling, name, err);
+}
+
 int target_announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        return announce(j, m, d, NULL, err);
+        return source_is_image(&d->source) ? announce(j, m, d, NULL, err) : announce_file(j, m, d, err);
 }
 
 /* Adds the other volumes that the disk's guest has on that storage. */
@@ -152,6 +168,18 @@ static int try_rename(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         return r < 0 ? r : rename_to(j, d, temporary, d->to, err);
 }
 
+/* The call needs a VMID, which means nothing for such a file. */
+static int rename_file(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        const char *name = volid_get_file_name(d->from);
+        int r = note_name(j, m, &d->to, d->temporary, name, err) ?: move_check_fault(fault_point("move.naming"), err);
+
+        if (r < 0)
+                return r;
+        return move_call(j, VOLUME_RENAME, d->temporary,
+                         move_with(TEXTS("name", name), "vmid", json_object_new_int(CLONE_VMID_FIRST)), NULL, err);
+}
+
 static int mark_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         int r = move_check_fault(fault_point("move.named"), err);
@@ -173,6 +201,8 @@ int target_name(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
         if (r < 0)
                 return r;
+        if (!source_is_image(&d->source))
+                return rename_file(j, m, d, err) ?: mark_target(j, m, d, err);
         r = -EEXIST;
         for (unsigned i = 0; r == -EEXIST && i < NAME_ATTEMPTS; i++)
                 r = try_rename(j, m, d, err);
