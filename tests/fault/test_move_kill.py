@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
@@ -136,7 +137,7 @@ class Kills(Moving, DaemonTest):
             self.stopped_case(step, "daemon")
 
     def test_recovery_deletes_the_old_volume_if_the_copy_is_proven(self):
-        for step, left in ("intended", ["aa"]), ("committed", ["bb"]), ("released", ["aa", "bb"]):
+        for step, left in ("intended", ["aa"]), ("committed", ["bb"]), ("released", ["bb"]):
             volume = self.disk("aa")
             data = self.read(volume)
             self.configure(volume)
@@ -148,6 +149,21 @@ class Kills(Moving, DaemonTest):
             wait_until(lambda left=left: [storage for storage in ("aa", "bb") if self.d.volids(storage)] == left, f"volumes on {left}", PATIENCE)
             self.same(self.read(*self.configured()), data)
             self.clear()
+
+    def test_repeated_move_deletes_an_old_volume_unless_its_copy_was_replaced(self):
+        volumes = [self.disk("aa") for _ in range(3)]
+        self.configure(*volumes)
+        command = "move", volumes[0], "bb", *(f"--with={v}" for v in volumes[1:]), "--delete=1"
+        self.restart("move.recorded=kill@3")
+        self.d.pvesm(*command, check=False)
+        self.d.wait_dead()
+        self.start_daemon()
+        copy = pathlib.Path(self.d.path(self.configured()[1]))
+        wait_until(lambda: time.time() > copy.stat().st_ctime + 1.1, "the next second")  # the resolution of a volume's ctime
+        copy.unlink()
+        copy.write_bytes(bytes(1024))
+        self.d.pvesm(*command)
+        self.assertEqual(self.d.volids("aa"), [volumes[1]])
 
     def test_worker_dies_or_runs_out_of_space_while_writing(self):
         volume = self.disk("aa")

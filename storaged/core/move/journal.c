@@ -102,6 +102,7 @@ static const JsonField disk_fields[] = {
         JSON_STRING(MoveDisk, to_path, "to_path"),
         JSON_BOOL(MoveDisk, is_marked, "is_marked"),
         JSON_UINT(MoveDisk, to_size, "to_size"),
+        JSON_INT(MoveDisk, to_identity, "to_identity"),
         JSON_ENUM(MoveDisk, live, "side", sides),
         { 0 },
 };

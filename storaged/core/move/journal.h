@@ -55,6 +55,7 @@ typedef struct MoveDisk {
         uint64_t clone_vmid;                 /* likewise; or 0 */
         char copied_layers[DIGEST_SHA1_HEX]; /* of the last state that was copied; not in the journal */
         uint64_t to_size;                    /* the target may have been rounded up */
+        int64_t to_identity;                 /* its ctime when it became live, if the source is to go; or 0 */
         bool is_marked;
         DriverNotes notes;
         enum move_side live;

@@ -81,8 +81,7 @@ int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_erro
         return r < 0 ? r : str_eq(mark.id, m->id);
 }
 
-/* A template never changes, so its ctime tells it from a later volume of the same name. 0: unknown. */
-static int64_t identify_template(Job *j, const char *volid)
+int64_t marks_identify(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
@@ -93,7 +92,7 @@ static int64_t identify_template(Job *j, const char *volid)
 
 bool marks_knows_copy(Job *j, const Mark *mark)
 {
-        return mark->copy_identity != 0 && mark->copy_identity == identify_template(j, mark->to);
+        return mark->copy_identity != 0 && mark->copy_identity == marks_identify(j, mark->to);
 }
 
 int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
@@ -112,8 +111,8 @@ int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enu
                 return 0;
         mark.has_identity = state == MARK_MOVED && r >= 0;
         mark.identity = stat.ctime;
-        if (mark.has_identity && d->source.name.is_template)
-                mark.copy_identity = identify_template(j, d->to);
+        if (mark.has_identity)
+                mark.copy_identity = d->source.name.is_template ? marks_identify(j, d->to) : d->to_identity;
         if (r == -ENOENT)
                 state = MARK_NONE;
         if (r >= 0 || r == -ENOENT)

@@ -308,8 +308,8 @@ static int move_all(Job *j, Batch *b, struct storaged_error *err)
 }
 
 /*
- * The name of an earlier move's copy may have been freed and reused since. Only the copy of a template can be
- * recognized; its clones may have kept the old one from being deleted the first time.
+ * The name of an earlier move's copy may have been freed and reused since. The copy can be recognized if that move
+ * was to delete the source, or if it is a template, whose clones may have kept the old one from being deleted.
  */
 static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error *err)
 {

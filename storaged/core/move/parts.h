@@ -50,7 +50,9 @@ int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret
 int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err);
 /* 1 if the volume has the mark of this move, 0 if not. */
 int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
-/* Whether the volume that the mark of an old template names as its copy is still that copy. */
+/* Its ctime, which tells it from a later volume of the same name. Writing to a file changes it, too. 0: unknown. */
+int64_t marks_identify(Job *j, const char *volid);
+/* Whether the volume that the mark of an old volume names as its copy is still that copy. */
 bool marks_knows_copy(Job *j, const Mark *mark);
 /* Marks one side of the disk. MARK_NONE removes the mark, if it is ours. -EBUSY: another move has one. */
 int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,

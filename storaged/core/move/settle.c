@@ -257,14 +257,26 @@ static int drop_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         return r < 0 ? r : target_remove(j, m, d, err);
 }
 
+/* The target is about to lose its mark, and a crash may come between that and the deletion of the source. */
+static void note_identity(Job *j, const Move *m, MoveDisk *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (m->deletes && d->live == SIDE_TO && d->to && guest_has_config(&d->source.use.guest) &&
+            marks_is_ours(j, m, d->to, &why) > 0)
+                d->to_identity = marks_identify(j, d->to);
+}
+
 int move_settle(Job *j, Move *m, struct storaged_error *err)
 {
         int r = m->state == MOVE_SETTLED ? 0 : (m->method == METHOD_MIRROR ? mirror_settle : settle_stopped)(j, m, err);
 
         if (r < 0)
                 return r;
-        MOVE_EACH_DISK (d, m)
+        MOVE_EACH_DISK (d, m) {
                 assert(d->live != SIDE_UNKNOWN);
+                note_identity(j, m, d);
+        }
         m->state = MOVE_SETTLED;
         r = move_save(j, m, err);
         if (r >= 0)
@@ -290,16 +302,19 @@ static bool is_abandoned(Job *j, const Move *m)
         return node_check_quorum(job_get_core(j), NULL, &why) >= 0;
 }
 
-/*
- * Only its mark proves that the target is still the copy. A guest without a configuration may have been started on the
- * source since.
- */
-static bool may_delete_sources(Job *j, const Move *m)
+static bool is_still_the_copy(Job *j, const Move *m, const MoveDisk *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
+        return marks_is_ours(j, m, d->to, &why) > 0 ||
+               (d->to_identity != 0 && d->to_identity == marks_identify(j, d->to));
+}
+
+/* A guest without a configuration may have been started on the source since. */
+static bool may_delete_sources(Job *j, const Move *m)
+{
         MOVE_EACH_DISK (d, m)
-                if (!d->to || !guest_has_config(&d->source.use.guest) || marks_is_ours(j, m, d->to, &why) <= 0)
+                if (!d->to || !guest_has_config(&d->source.use.guest) || !is_still_the_copy(j, m, d))
                         return false;
         return true;
 }
