@@ -127,6 +127,7 @@ sub data_of {
 # The methods of a managed storage. Each gets the built-in class in the place of its own.
 package PVE::Storage::Custom::Storaged::Managed;
 
+use List::Util qw(min);
 use POSIX qw(ceil);
 
 my $STALL_SECONDS = 60;
@@ -334,6 +335,24 @@ sub check_error_policy {
     return;
 }
 
+# A move or full clone can't wait for room. How much it will write is known only of a source that is sparse.
+sub check_room_for_copy {
+    my ($storeid) = @_;
+    my (undef, $source) = @{ arguments_of('clone_disk') // return };
+
+    return if ref $source ne 'HASH' || $source->{snapname};
+    my ($from, $volname) = ($source->{drive}{file} // '') =~ /\A([\w.-]+):(.+)\z/ or return;
+    local $@ = undef;
+    my $row = eval { query(list => route($from, 'content', $volname)) } // return; # storaged may not know its type
+    my $data = min($row->{used} // 0, $row->{space}{used} // ());
+    my $status = query(list => route($storeid, 'status'), fresh => 1) // return;
+
+    return if $data >= ($row->{size} // 0) || !$status->{active} || $data <= $status->{avail};
+    my ($needed, $free) = (ceil($data / 2**20), $status->{avail} >> 20);
+    die "'$from:$volname' has $needed MiB of data, but storage '$storeid' has only $free MiB free: "
+        . "free volumes, or extend the group\n";
+}
+
 # Proxmox VE's copies, mirrors and restores fail at the end of a volume, and don't say how much they will write. Each
 # activates its target in the process that has allocated it. An empty disk is activated there only by a hot plug.
 sub borrow_room {
@@ -513,6 +532,7 @@ sub alloc_image {
     my %params = (vmid => $vmid, format => $format, filename => $name // '', size => ceil($bytes / 1024));
 
     $params{bytes} = $bytes if $bytes % 1024;
+    check_room_for_copy($storeid) if $scfg->{thin};
 
     # Clones, restores and backups leave the extension out.
     $params{filename} =~ s/-(?:cloudinit|fleece-\d+)\K\z/.qcow2/ if $scfg->{vgname} && ($format // '') eq 'qcow2';

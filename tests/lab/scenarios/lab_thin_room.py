@@ -360,6 +360,15 @@ class Proxmox(RoomCase):
         self.assertLess(self.mib(self.thin), 280)
         self.io(self.thin, "read -P 4 900G 80M")
 
+    def test_a_copy_whose_data_does_not_fit_is_refused_before_it_begins(self):
+        clone = "clone_disk", {"drive": {"file": self.file("1G", "write 0 100M")}}, {"storage": "ibm", "vmid": self.vmid}
+        self.leave_free(80)
+        self.assertRegex(self.pve(clone)[0].error, "has 10[01] MiB of data, but storage 'ibm' has only 80 MiB free")
+        self.assertNotIn(self.name, self.sh("pvesm list ibm"))
+        self.sh("pvesm free ibm:vm-999-ballast")
+        self.assertEqual(self.pve(clone)[0].error, "")
+        self.wait_returned()
+
     def test_a_loan_that_is_too_small_grows_with_its_job(self):
         self.leave_free(200)
         size = f"$(blockdev --getsize64 {self.device})"
