@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* docs/thin.md explains these numbers to administrators. */
+/* docs/internals/thin-disks.md explains these numbers. */
 #include "core/thin/rules.h"
 
 #include <sys/param.h>
