@@ -353,7 +353,7 @@ static int uri(RbdStore *s, const char *name, const char *snap, char *ret, size_
                 for (char *p = hosts; *p; p++)
                         *p = *p == ',' ? ';' : *p;
                 n = add_pair(ret, n, size, ":mon_host=", hosts);
-                n = add_pair(ret, n, size, ":auth_supported=", c->keyring ? "cephx" : "none");
+                n = add_pair(ret, n, size, ":auth_client_required=", c->keyring ? "cephx" : "none");
         }
         n = add_pair(ret, n, size, ":id=", c->user);
         if (c->keyring)

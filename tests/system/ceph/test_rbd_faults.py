@@ -196,6 +196,11 @@ class OneOfEach(FaultCase):
         self.assertIn(f":conf={self.root}/etc/pve/ceph.conf:id=admin", self.d.path(volid))
         self.inside("qemu-img", "info", self.d.path(volid))
 
+    def test_the_path_has_no_option_that_ceph_20_lacks(self):
+        path = self.d.path(self.volume())
+        self.assertNotIn("auth_supported", path)
+        self.inside("qemu-img", "info", path)
+
     def test_no_secret_is_leaked(self):
         secret = self.admin_keyring().split("key = ")[1].split()[0]
         self.volume()
