@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "core/config/traits.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
 #include "core/san/vg.h"
@@ -86,7 +87,16 @@ static int resize_maps(Job *j, const LunJob *l, const StrList *nodes, uint64_t s
         return r;
 }
 
-/* Once, here: all nodes share the metadata. A guest's group, or a copy of ours, is not ours to change. */
+/* Any other group may be a guest's or another host's, whose LVM shares no lock with ours. */
+static bool has_group_of_storage(const Core *c, json_object *lun)
+{
+        JSON_EACH (id, json_get(lun, "storages"))
+                if (storage_get_volume_group(config_find(c->config, json_object_get_string(id))))
+                        return true;
+        return false;
+}
+
+/* Once, here: all nodes share the metadata. */
 static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_error *err)
 {
         const char *vg = json_get_string(lun, "vg"), *device = json_get_string(lun, "device");
@@ -95,8 +105,7 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
         AUTO(vg_unlock) VgLocks locks = { 0 };
         int r;
 
-        if (!vg || !*vg || !device || json_get(lun, "partitions") ||
-            (json_get(lun, "lookalike_of") && json_count_rows(json_get(lun, "storages")) == 0))
+        if (!vg || !*vg || !device || json_get(lun, "partitions") || !has_group_of_storage(job_get_core(j), lun))
                 return 0;
         r = job_lock_vg(j, vg, &locks, err);
         if (r < 0)
@@ -105,20 +114,27 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
         return job_act_here(j, &call, NULL, err);
 }
 
-/* We don't change partition tables. */
-static int add_partition_advice(Job *j, json_object *lun, json_object *result)
+/* What is left to the administrator. We don't change partition tables. */
+static int add_advice(Job *j, json_object *lun, json_object *result)
 {
+        const char *vg = json_get_string(lun, "vg");
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         json_object *p;
 
         for (size_t i = 0; (p = json_get_row(json_get(lun, "partitions"), i)); i++)
                 strbuf_addf(&b, "%spartition %" PRId64 " (volume group %s)", i ? ", " : "",
                             json_get_int(p, "number", 0), json_get_string(p, "vg") ?: "");
+        if (b.len > 0)
+                strbuf_adds(&b, " did not grow with the LUN: enlarge the partition (parted resizepart), update it on "
+                                "every node "
+                                "(kpartx -u, or partx -u), then run pvresize on it once");
+        else if (vg && *vg && !has_group_of_storage(job_get_core(j), lun))
+                strbuf_addf(&b,
+                            "volume group %s did not grow, because no storage uses it: run pvresize on the host or "
+                            "guest that does",
+                            vg);
         if (b.len == 0)
                 return 0;
-        strbuf_adds(&b,
-                    " did not grow with the LUN: enlarge the partition (parted resizepart), update it on every node "
-                    "(kpartx -u, or partx -u), then run pvresize on it once");
         job_log(j, "%s", b.data);
         return json_add_string(result, "advice", b.data);
 }
@@ -163,7 +179,7 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         (void) json_add_string(*ret, "wwid", l->wwid);
         (void) json_add_uint(*ret, "old", old);
         (void) json_add_uint(*ret, "size", size);
-        (void) add_partition_advice(j, lun, *ret);
+        (void) add_advice(j, lun, *ret);
         return 0;
 }
 

@@ -195,6 +195,8 @@ while usable() != 4:
         device = san.device(number)
         self.must(1, f"vgcreate -q --setautoactivation n vgrow {device} && lvcreate -qy -an -Zn -Wn -L 8M -n keep vgrow")
         self.addCleanup(self.on, 1, f"vgremove -qy vgrow; pvremove -qy {device}")
+        self.must(1, "pvesm add lvm grow --vgname vgrow --shared 1", timeout=120)
+        self.addCleanup(self.on, 1, "pvesm remove grow")
         size = lambda n: int(self.must(n, "vgs --noheadings --nosuffix --units b -o vg_size vgrow"))
         before = size(1)
         wait_until(lambda: self.row(wwid, "--fresh").get("vg") == "vgrow", "the LUN to be known as the group's", 30)

@@ -503,6 +503,10 @@ static void resize_in_order(void **state)
                                                                                        " vgname=vg1 (storage-ibm)\n");
         assert_int_equal(json_get_uint(play->result, "old", 0), 1024);
         assert_int_equal(json_get_uint(play->result, "size", 0), 2048);
+        nodes[1].extra = nodes[2].extra = ",\"vg\":\"guest\"";
+        assert_string_equal(run(lun_resize), "OK");
+        assert_string_equal(play->calls.data, LOOK BOTH("lun-rescan") BOTH(RESIZE_MAP));
+        assert_contains(json_get_string(play->result, "advice"), "no storage uses it");
         nodes[1].extra = nodes[2].extra = NULL;
         nodes[2].has_disks = false; /* it no longer sees the LUN and is left out */
         assert_string_equal(run(lun_resize), "OK");
