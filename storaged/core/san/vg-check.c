@@ -123,7 +123,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
                 if (!name)
                         continue;
                 if (error)
-                        add(&c, name, "can't be checked: %s", error);
+                        add(&c, name, "can't be checked: %s (start that node, or fence it)", error);
                 else if (!json_get(by_node, name))
                         add(&c, name, "does not see it");
                 else

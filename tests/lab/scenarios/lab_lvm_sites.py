@@ -72,6 +72,7 @@ class Life(FenceWords, LabCase):
         self.fault("power-cut", 3)
         cluster.wait_quorum(self.lab, 1, True, (1, 2))
         self.refused(1, f"pvesm lun resize {san.wwid(1)}", "or fence it")
+        self.refused(1, f"pvesm vg extend {san.wwid(3)} --vgname ibm", "or fence it")
         self.must(1, "pvesm fence n3", timeout=240)
         self.on_lun(1, (1, 2), f"pvesm vg extend {san.wwid(3)} --vgname ibm")
         self.assertEqual((len(set(self.keys(san.device(3)))), self.is_reserved(san.device(3))), (2, True))

@@ -110,11 +110,24 @@ static void unknown_lun(void **state)
         assert_non_null(strstr(b.data, "no node sees"));
 }
 
+static void offline_node(void **state)
+{
+        static const char text[] = "{\"nodes\":[{\"node\":\"n2\",\"online\":0,\"error\":\"it is offline\"}],"
+                                   "\"luns\":[{\"wwid\":\"" WWID "\",\"nodes\":{}}]}";
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO_JSON *matrix = NULL;
+
+        (void) state;
+        assert_int_equal(json_parse(text, strlen(text), &matrix), 0);
+        assert_int_equal(vg_check_lun(matrix, WWID, &(VgLunNeeds) { 0 }, NULL, &b), 0);
+        assert_non_null(strstr(b.data, "or fence it"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(usable_lun),        cmocka_unit_test(unusable_lun), cmocka_unit_test(open_lun),
-                cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),
+                cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),  cmocka_unit_test(offline_node),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
