@@ -319,6 +319,11 @@ def a_user_of_qemu_that_is_locked_out():
         export_new(f"user{i}", 40 + i, EXPORT.replace("no_root_squash", options))
         os.chmod(f"/tmp/user{i}", 0o777)
         add_v3(f"user{i}")
+        if options == "root_squash":
+            wait_for(lambda: "degraded" in pvesm("status", "--storage", "user0").stdout, "the status shows it unasked")
+            pvesm("alloc", "user0", "100", "", "1M", "--format", "raw")
+            for verb in "activate", "deactivate":
+                pvesm(verb, "user0:100/vm-100-disk-0.raw")
         health = pvesm("health", f"user{i}", check=False).stdout
         assert ("QEMU_USER_DENIED" in health) == (options == "root_squash"), (options, health)
         pvesm("remove", f"user{i}")

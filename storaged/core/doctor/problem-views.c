@@ -6,6 +6,7 @@
 #include "core/monitor/group-problems.h"
 #include "core/monitor/monitor.h"
 #include "core/monitor/problems.h"
+#include "core/monitor/rounds.h"
 #include "core/nodes/gather.h"
 #include "core/storage/group.h"
 #include "core/storage/status.h"
@@ -148,6 +149,8 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
 
         if (r == -ECANCELED)
                 return r;
+        if (r >= 0)
+                rounds_note_findings(list.core->monitor, storage, findings);
         job_problems_refresh(j, storage);
         s = config_find(list.core->config, storage);
         if (s)

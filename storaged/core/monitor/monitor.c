@@ -126,7 +126,7 @@ static void on_volume(Monitor *m, const DutyEvent *e)
         if (e->volname)
                 dead_holders_recheck(m, e->volname);
         if (str_eq(e->action, "repair"))
-                rounds_request_inspection(m);
+                rounds_request_inspection(m, e->storage);
 }
 
 static void on_event(Core *c, const DutyEvent *e)

@@ -17,6 +17,11 @@ static bool is_error(const char *code)
         return false;
 }
 
+bool reason_locks_guests_out(const char *code)
+{
+        return str_eq(code, "READ_ONLY") || str_eq(code, "QEMU_USER_DENIED") || str_eq(code, "SMB_OPTION_MISSING");
+}
+
 static const char *find_remedy(const char *code)
 {
         static const char *const remedies[][2] = {

@@ -2,7 +2,10 @@
 #pragma once
 /* An active storage names its failed health checks in the reason of its status: "CODE: summary; CODE: summary". */
 #include <json-c/json.h>
+#include <stdbool.h>
 
 /* Appends {code, severity, summary, action?} for each check in any text. Returns how many are errors, or -ENOMEM.
  * Fuzzed. */
 int reason_add_checks(const char *reason, json_object *findings);
+/* Whether that health check says that guests can't write their disks, although the storage answers. */
+bool reason_locks_guests_out(const char *code);

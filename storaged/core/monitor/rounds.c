@@ -21,7 +21,7 @@
 #include "core/monitor/state.h"
 #include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define PATIENCE_USEC (4 * USEC_PER_SEC) /* longer than the timeout of a status call */
 #define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
@@ -128,6 +128,14 @@ static void format_checks(WatchedStorage *w, json_object *findings, StrBuf *to)
         jsonw_array_end(to);
 }
 
+static bool locks_guests_out(json_object *findings)
+{
+        JSON_EACH (f, findings)
+                if (reason_locks_guests_out(json_get_string(f, "code")))
+                        return true;
+        return false;
+}
+
 static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
 {
         AUTO(strbuf_deinit) StrBuf checks = STRBUF_INIT, b = STRBUF_INIT;
@@ -143,6 +151,7 @@ static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
         }
         free(w->health);
         w->health = strbuf_take(&checks);
+        w->locks_guests_out = locks_guests_out(findings);
         if (b.len > 0)
                 storage_watch_announce(m, w->id);
 }
@@ -241,10 +250,24 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
         w->volume_bytes = json_get_uint(sums, "bytes", 0);
 }
 
+/* The probes of these types, which need no guest's rights, also serve as the timer. */
+bool rounds_always_inspect(const StorageConfig *s)
+{
+        return s->type && s->type->is_probed && s->is_shared && (s->contents & STORAGED_CONTENT_IMAGES) &&
+               (s->type->naming == STORAGED_NAMING_FILE || s->type->naming == STORAGED_NAMING_RBD);
+}
+
 static bool is_due(const Monitor *m, const WatchedStorage *w)
 {
+        const StorageConfig *s = find_active(m->core, w->id);
         uint64_t interval = m->config.interval_s * USEC_PER_SEC;
 
+        if (!s)
+                return false;
+        if (!rounds_are_wanted(m))
+                return rounds_always_inspect(s) &&
+                       (w->asked_usec == 0 ||
+                        now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
         /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
         return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
                (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
@@ -258,21 +281,34 @@ static int inspect_all(Job *j, void *data, struct storaged_error *err)
 
         (void) data, (void) err;
         LIST_FOREACH (w, &m->storages->items, entry)
-                if (is_due(m, w) && find_active(m->core, w->id) && strlist_adds(&due, w->id) >= 0)
-                        w->inspected_usec = now_usec();
+                if (is_due(m, w) && strlist_adds(&due, w->id) >= 0)
+                        w->inspected_usec = w->asked_usec = now_usec();
         for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
                 if (inspect_health(j, m, due.items[i]))
                         inspect_volumes(j, m, due.items[i]);
-        job_open_volumes_read(j, NULL);
+        if (rounds_are_wanted(m))
+                job_open_volumes_read(j, NULL);
         return 0;
 }
 
 static const Duty inspection_duty = { "inspect", "storages", .run = inspect_all, .on_done = note_answer };
 
-void rounds_request_inspection(Monitor *m)
+void rounds_request_inspection(Monitor *m, const char *id)
 {
-        if (rounds_are_wanted(m))
+        const WatchedStorage *w = storage_watch_find(m, id);
+
+        if (rounds_are_wanted(m) || (w && !m->core->is_stopping && is_due(m, w)))
                 duty_want(m->core, &inspection_duty, DELAY_USEC);
+}
+
+void rounds_note_findings(Monitor *m, const char *id, json_object *findings)
+{
+        WatchedStorage *w = m ? storage_watch_find(m, id) : NULL;
+
+        if (!w || w->locks_guests_out == locks_guests_out(findings))
+                return;
+        w->inspected_usec = w->asked_usec = 0;
+        rounds_request_inspection(m, id);
 }
 
 /* --- a round */

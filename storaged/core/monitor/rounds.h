@@ -21,5 +21,9 @@ void rounds_request(Monitor *m);
 /* The same at once, or after the round that is running. */
 void rounds_begin(Monitor *m);
 
-/* Soon inspects the storages that are due, if the node is monitored. */
-void rounds_request_inspection(Monitor *m);
+/* Whether it is inspected even on a node that is not monitored, because its state depends on the result. */
+bool rounds_always_inspect(const StorageConfig *s);
+/* Inspects that storage soon, if it is due. */
+void rounds_request_inspection(Monitor *m, const char *id);
+/* A user has got these findings from its plugin. The status must not contradict them. */
+void rounds_note_findings(Monitor *m, const char *id, json_object *findings);

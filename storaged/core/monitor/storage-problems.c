@@ -108,11 +108,33 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
         problem_add(list, &p, "%s", summary);
 }
 
+/* A storage that locks guests out is only degraded: those with another user, or with disks of their own, may start. */
+static void add_inspected(Problems *list, const StorageConfig *s, const WatchedStorage *w, json_object *current)
+{
+        bool is_monitored = rounds_are_wanted(list->core->monitor);
+        AUTO_JSON *inspected = NULL;
+
+        if (w->health && (is_monitored || rounds_always_inspect(s)))
+                (void) json_parse(w->health, strlen(w->health), &inspected);
+        if (!inspected || !is_monitored)
+                problem_undecided(list, "health-check", s->id);
+        JSON_EACH (check, inspected) {
+                const char *code = json_get_string(check, "code");
+                Problem p = { .remedy = problem_text(list, "`pvesm health %s` says what to do", s->id),
+                              .is_cached = true };
+
+                if (reason_locks_guests_out(code) && (s->contents & STORAGED_CONTENT_IMAGES))
+                        p.reason = problem_text(list, "%s: %s", code, json_get_string(check, "summary"));
+                if ((is_monitored || p.reason) && !json_find_row(current, "code", code))
+                        add_check(list, s, check, p);
+        }
+}
+
 /* What the plugin says in the status is current. Its other checks are as old as the last inspection. */
 static void check_health(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(list->core, s);
-        AUTO_JSON *current = status->reason[0] ? json_object_new_array() : NULL, *inspected = NULL;
+        AUTO_JSON *current = status->reason[0] ? json_object_new_array() : NULL;
         const char *remedy = storage_get_traits(s)->health_remedy;
         json_object *check;
 
@@ -126,16 +148,8 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
                             &(Problem) { "DEGRADED", .storage = s->id, .since = status->since,
                                          .alarm = { "health-check", .detail = "DEGRADED", .is_shared = s->is_shared } },
                             "%s", status->reason);
-        if (str_eq(w->health, "[]"))
-                return;
-        if (!w->health || !rounds_are_wanted(list->core->monitor) ||
-            json_parse(w->health, strlen(w->health), &inspected) < 0)
-                problem_undecided(list, "health-check", s->id);
-        for (size_t i = 0; (check = json_get_row(inspected, i)); i++)
-                if (!json_find_row(current, "code", json_get_string(check, "code")))
-                        add_check(list, s, check,
-                                  (Problem) { .remedy = problem_text(list, "`pvesm health %s` says what to do", s->id),
-                                              .is_cached = true });
+        if (!str_eq(w->health, "[]"))
+                add_inspected(list, s, w, current);
 }
 
 static void check_holders(Problems *list, const StorageConfig *s)

@@ -291,14 +291,16 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (now->state == STORAGE_ACTIVE)
                 history_record(m, w, now->total_bytes, now->used_bytes, now->latency_usec);
         state = fingerprint_add(FINGERPRINT_INIT + now->state, now->reason);
+        if (state != w->state) /* Ceph names its health checks in the reason */
+                w->inspected_usec = 0;
+        if (state != w->state && (w->state == 0 || w->locks_guests_out))
+                w->asked_usec = 0;
+        if (state != w->state || !rounds_are_wanted(m))
+                rounds_request_inspection(m, id);
         if (state == w->state && !has_usage_changed(w, now))
                 return;
-        if (state != w->state) { /* Ceph names its health checks in the reason */
-                w->inspected_usec = 0;
-                rounds_request_inspection(m);
-                if (storage_get_volume_group(s) || offers_luns(m->core, s))
-                        lun_watch_request(m);
-        }
+        if (state != w->state && (storage_get_volume_group(s) || offers_luns(m->core, s)))
+                lun_watch_request(m);
         w->state = state;
         w->published_used = now->used_bytes;
         w->published_total = now->total_bytes;

@@ -23,6 +23,8 @@ typedef struct WatchedStorage {
 
         uint64_t inspected_usec; /* 0: an inspection is due */
         char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
+        uint64_t asked_usec;     /* the last inspection, even if volumes have changed since; 0: one is due */
+        bool locks_guests_out;   /* according to one of those checks */
         unsigned n_warnings, n_errors;
         bool are_volumes_known;
         uint64_t n_volumes, volume_bytes;

@@ -237,6 +237,19 @@ rbd.RBD().clone(a, 'golden', 's', b, 'vm-300-disk-0')
             self.mon("auth caps", entity="client.cut", caps=["mon", "profile rbd", "osd", f"profile rbd-read-only, profile rbd pool={kept}"])
             self.assertIn(f"may not write to pool '{lost}'", self.d.pvesm("health", "cut", "--output-format", "json", check=False).out)
 
+    def test_a_storage_whose_user_may_not_write_is_degraded(self):
+        self.add_rbd("ro", pool=self.pool, username="ro", keyring=self.new_key("ro", mon="profile rbd", osd="profile rbd"))
+        volume = self.d.alloc("ro", vmid=100, size="4096")
+        self.mon("auth caps", entity="client.ro", caps=["mon", "profile rbd", "osd", "profile rbd-read-only"])
+        self.d.stop()
+        d = self.start_daemon()
+        d.settled("ro", "degraded")
+        self.assertIn("READ_ONLY: client.ro may not write", d.status("ro")["reason"])
+        self.mon("auth caps", entity="client.ro", caps=["mon", "profile rbd", "osd", "profile rbd"])
+        d.pvesm("activate", volume)  # the state is out of date
+        d.pvesm("health", "ro")
+        d.settled("ro", "active")
+
     def test_flattened_but_for_its_snapshots(self):
         """Without the feature deep-flatten, which Proxmox VE took away for kernels before 5.3."""
         self.python("""
