@@ -145,6 +145,8 @@ const struct storaged_action rbd_actions[] = {
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         { "volume-settings", "List the settings of an image that a copy would lack",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ, volume_params },
+        { "purge", "Delete the data of this volume and of others that this node has removed",
+          STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         CEPH_FENCING_ACTIONS,
         { 0 },
 };
@@ -235,6 +237,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
                 return rbdstore_settings(self, args, fn, userdata, err);
         if (self && strcmp(action, "flatten") == 0)
                 return rbdstore_flatten(self, args, fn, userdata, err);
+        if (self && strcmp(action, "purge") == 0)
+                return rbdstore_purge(self, args, err);
         while (i < sizeof(runs) / sizeof(runs[0]) && strcmp(runs[i].name, action) != 0)
                 i++;
         if (i == sizeof(runs) / sizeof(runs[0]))

@@ -8,6 +8,8 @@
 
 #include "rbd/watchers.h"
 
+#define SMALL_BYTES (UINT64_C(1) << 30)
+
 /* Whether the image is a read-only copy, mirrored from another cluster. */
 static bool is_mirrors_copy(RbdStore *s, const char *name)
 {
@@ -73,6 +75,15 @@ int image_exists(RbdStore *s, const char *name, STORAGED_ERR)
         if (r < 0 && r != -ENOENT)
                 return ceph_fail(&s->cluster, r, err, "check whether '%s' exists", name);
         return r == 0;
+}
+
+bool image_is_large(RbdStore *s, const char *id)
+{
+        AUTO(image_closep) rbd_image_t image = NULL;
+        uint64_t bytes = 0;
+
+        return rbd_open_by_id_read_only(s->io, id, &image, NULL) >= 0 && rbd_get_size(image, &bytes) >= 0 &&
+               bytes > SMALL_BYTES;
 }
 
 int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR)

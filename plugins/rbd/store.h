@@ -6,6 +6,7 @@
 #include "common-ceph/ceph-cluster.h"
 
 #define TEMPLATE_SNAPSHOT "__base__"
+#define TEMPORARY "storaged-import~" /* followed by NODE~PID~NUMBER */
 
 typedef struct RbdStore {
         CephCluster cluster;
@@ -44,6 +45,8 @@ int image_list_all(rados_ioctx_t io, rbd_image_spec_t **ret, size_t *ret_n);
 int image_list_trash(rados_ioctx_t io, rbd_trash_image_info_t **ret, size_t *ret_n);
 /* 1: the image exists; 0: it doesn't. One request. */
 int image_exists(RbdStore *s, const char *name, STORAGED_ERR);
+/* Whether work on all of its objects takes too long for the worker that starts wait for. */
+bool image_is_large(RbdStore *s, const char *id);
 /* -EBUSY if a client has it open; `err` contains its address. */
 int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR);
 /* -EBUSY if any of its snapshots has clones; `err` names one. */
@@ -98,6 +101,8 @@ int volume_pick_name(RbdStore *s, uint32_t vmid, char *ret, size_t size, STORAGE
 int volume_create(RbdStore *s, const char *name, uint64_t bytes, STORAGED_ERR);
 /* trash.c */
 int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR);
+int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR);
+int trash_put(RbdStore *s, const char *name, STORAGED_ERR);
 int trash_clean(RbdStore *s, STORAGED_ERR); /* finishes interrupted removals */
 int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR);

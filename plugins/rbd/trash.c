@@ -2,7 +2,8 @@
 /*
  * Frees volumes. Removing a large image takes minutes, as its objects are deleted one by one. So it is first moved to
  * the trash, where it loses its name in one step, and then deleted. If this is interrupted, the volume is either intact
- * or gone; the next activation of the storage deletes what is left in the trash.
+ * or gone. Starts wait for the storage's own worker, so that deletes only small images, also when it is activated. The
+ * action `purge`, which follows each `free` in a worker of its own, deletes the rest.
  *
  * Administrators use the trash, too, and an image that is marked for removal may still be in use, if the move was
  * interrupted or someone has restored it. So we only delete what a removal on this node has certainly put there: its
@@ -11,6 +12,7 @@
  */
 #include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 
 #include "common-ceph/ceph-fence.h"
@@ -52,6 +54,20 @@ static int remove_snapshots(RbdStore *s, const char *id, const char *name, STORA
                 r = image_remove_snapshot(s, image, name, snaps.items[i].name, err);
         }
         return r;
+}
+
+/* Two workers that delete one image would each take the other for its user. Returns the descriptor to close. */
+static int claim(const RbdStore *s, const char *id)
+{
+        const struct flock byte = { .l_type = F_WRLCK,
+                                    .l_start = (off_t) (strtoull(id, NULL, 16) % INT32_MAX),
+                                    .l_len = 1 };
+        AUTO(closep) int fd = -EBADF;
+        char path[512];
+
+        (void) snprintf(path, sizeof(path), "%s/rbd-removals.lock", s->cluster.host->run_dir);
+        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        return fd < 0 || fcntl(fd, F_OFD_SETLK, &byte) < 0 ? -errno : TAKE_FD(fd);
 }
 
 /*
@@ -146,37 +162,44 @@ static int check_free(RbdStore *s, const char *name, char id[static IMAGE_ID_MAX
         return r < 0 ? image_fail(s, r, "open", name, err) : 0;
 }
 
+static int fail_after_move(const char *name, const struct storaged_error *why, STORAGED_ERR)
+{
+        return error_set(err, why->code,
+                         "volume '%s' is removed, but its space is not free yet; `pvesm repair` tries again: %.400s",
+                         name, why->text);
+}
+
+int trash_put(RbdStore *s, const char *name, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(closep) int claimed = -EBADF;
+        char id[IMAGE_ID_MAX] = "";
+        int r = check_free(s, name, id, err);
+
+        if (r < 0)
+                return r;
+        claimed = claim(s, id);
+        r = set_mark(s, name, id, err) ?: store_fault(s, "rbd.free.marked", err);
+        if (r < 0)
+                return r;
+        r = rbd_trash_move(s->io, name, DEFERMENT_S);
+        if (r < 0) {
+                if (is_living(s, name, id) > 0)
+                        (void) take_back(s, name, id); /* a remaining mark does no harm */
+                return image_fail(s, r, "free", name, err);
+        }
+        r = store_fault(s, "rbd.free.in-trash", &why);
+        if (r >= 0 && !image_is_large(s, id))
+                r = empty_one(s, id, name, &why);
+        return r < 0 ? fail_after_move(name, &why, err) : 0;
+}
+
 int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
 {
         RbdStore *s = self;
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        char id[IMAGE_ID_MAX] = "";
-        int r;
 
         STORE_WATCH(s, "free '%s'", vol->name);
-        r = store_open(s, err);
-        if (r >= 0)
-                r = check_free(s, vol->name, id, err);
-        if (r >= 0)
-                r = set_mark(s, vol->name, id, err);
-        if (r >= 0)
-                r = store_fault(s, "rbd.free.marked", err);
-        if (r < 0)
-                return r;
-        r = rbd_trash_move(s->io, vol->name, DEFERMENT_S);
-        if (r < 0) {
-                if (is_living(s, vol->name, id) > 0)
-                        (void) take_back(s, vol->name, id); /* a remaining mark does no harm */
-                return image_fail(s, r, "free", vol->name, err);
-        }
-        r = store_fault(s, "rbd.free.in-trash", &why);
-        if (r >= 0)
-                r = empty_one(s, id, vol->name, &why);
-        return r < 0 ? error_set(err, r,
-                                 "volume '%s' is removed, but its space is not free yet; the next activation of the "
-                                 "storage tries again: %.400s",
-                                 vol->name, why.text)
-                     : 0;
+        return store_open(s, err) ?: trash_put(s, vol->name, err);
 }
 
 /* --- interrupted removals */
@@ -191,7 +214,7 @@ static bool find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char r
         size_t n = sizeof(mark) - 1;
 
         if (info->deferment_end_time - info->deletion_time != DEFERMENT_S ||
-            host->parse_volname(host->handle, info->name, &v, NULL) < 0)
+            (!str_skip(info->name, TEMPORARY) && host->parse_volname(host->handle, info->name, &v, NULL) < 0))
                 return false;
         if (rbd_open_by_id_read_only(s->io, info->id, &image, NULL) < 0 || rbd_metadata_get(image, MARK, mark, &n) < 0)
                 return false;
@@ -213,24 +236,33 @@ static int finish_move(RbdStore *s, const rbd_trash_image_info_t *info)
         return r < 0 ? r : rbd_trash_move(s->io, info->name, DEFERMENT_S);
 }
 
-/* 0: deleted; 1: the image had not lost its name yet, and stays. */
-static int finish_removal(RbdStore *s, const rbd_trash_image_info_t *info, STORAGED_ERR)
-{
-        int r = is_living(s, info->name, info->id);
+enum { REMOVAL_E_UNDONE = 1, REMOVAL_E_LEFT };
 
+/* It is undone if the image had not lost its name yet, and left to another worker that has begun, or to `purge`. */
+static int finish_removal(RbdStore *s, const rbd_trash_image_info_t *info, bool only_small, STORAGED_ERR)
+{
+        AUTO(closep) int claimed = claim(s, info->id);
+        int r;
+
+        if (claimed == -EAGAIN)
+                return REMOVAL_E_LEFT;
+        r = is_living(s, info->name, info->id);
         if (r > 0) {
                 r = take_back(s, info->name, info->id);
-                return r < 0 ? image_fail(s, r, "undo the interrupted removal of", info->name, err) : 1;
+                return r < 0 ? image_fail(s, r, "undo the interrupted removal of", info->name, err) : REMOVAL_E_UNDONE;
         }
         if (r == 0)
                 r = finish_move(s, info);
-        return r < 0 ? image_fail(s, r, "free", info->name, err) : empty_one(s, info->id, info->name, err);
+        if (r < 0)
+                return image_fail(s, r, "free", info->name, err);
+        return only_small && image_is_large(s, info->id) ? REMOVAL_E_LEFT : empty_one(s, info->id, info->name, err);
 }
 
 typedef struct Report {
         storaged_finding_fn fn;
         void *userdata;
         struct storaged_error *err;
+        const char *freed; /* for `purge`: the image whose removal it follows */
 } Report;
 
 typedef int (*RemovalFn)(RbdStore *s, const rbd_trash_image_info_t *info, const char *node, const Report *to);
@@ -261,17 +293,18 @@ static int clean_one(RbdStore *s, const rbd_trash_image_info_t *info, const char
 {
         const struct storaged_host *host = s->cluster.host;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = finish_removal(s, info, &why);
+        int r = finish_removal(s, info, !to->freed, &why);
 
         (void) node;
-        (void) to;
+        if (str_eq(to->freed, info->name) || r == -ECANCELED)
+                return r < 0 ? fail_after_move(info->name, &why, to->err) : 0;
         if (r < 0)
                 host->log(host->handle, STORAGED_LOG_WARNING, "%s", why.text);
-        else if (r > 0)
+        else if (r == REMOVAL_E_UNDONE)
                 host->log(host->handle, STORAGED_LOG_WARNING,
                           "the removal of '%s' was interrupted before it lost any data: keeping the volume",
                           info->name);
-        else
+        else if (r == 0)
                 host->log(host->handle, STORAGED_LOG_INFO, "finished the interrupted removal of '%s'", info->name);
         return 0;
 }
@@ -279,6 +312,15 @@ static int clean_one(RbdStore *s, const rbd_trash_image_info_t *info, const char
 int trash_clean(RbdStore *s, STORAGED_ERR)
 {
         return each_removal(s, false, clean_one, &(Report) { .err = err });
+}
+
+int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR)
+{
+        const Report to = { .err = err, .freed = basename(storaged_config_get(args, "volume")) };
+
+        CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "delete the data of '%s'", to.freed);
+        ceph_cluster_set_streaming(&s->cluster);
+        return store_open(s, err) ?: each_removal(s, false, clean_one, &to);
 }
 
 /* --- health and repair */
@@ -329,11 +371,11 @@ static int repair_one(RbdStore *s, const rbd_trash_image_info_t *info, const cha
         const struct storaged_finding f = {
                 .size = sizeof(f), .code = CODE_UNFINISHED, .severity = "info", .summary = summary
         };
-        int r = finish_removal(s, info, to->err);
+        int r = finish_removal(s, info, false, to->err);
 
         (void) node;
-        if (r < 0)
-                return r;
+        if (r < 0 || r == REMOVAL_E_LEFT)
+                return r < 0 ? r : 0;
         (void) snprintf(summary, sizeof(summary), "%s the interrupted removal of '%s'", r > 0 ? "undid" : "finished",
                         info->name);
         return to->fn(to->userdata, &f);

@@ -5,6 +5,8 @@
  * then the action `wipe` zeroes what this node has removed and returns its names; then the action `reap` frees the
  * space, under the lock again. After a crash in between there are hidden volumes that still take space; the next
  * removal on this node finishes them.
+ *
+ * Likewise, a type with the action `purge` deletes the data of a removed volume there, without the lock.
  */
 #include "core/volume/volume-job.h"
 
@@ -15,9 +17,9 @@
 
 #define REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
 
-/* `volumes` may be NULL. */
-static int run(VolumeJob *j, const char *action, const char *volumes, uint64_t timeout_usec, worker_done_fn done,
-               struct storaged_error *err)
+/* `key` may be NULL. */
+static int run(VolumeJob *j, const char *action, const char *key, const char *value, uint64_t timeout_usec,
+               worker_done_fn done, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
         json_object *params = json_object_new_object();
@@ -29,7 +31,7 @@ static int run(VolumeJob *j, const char *action, const char *volumes, uint64_t t
                              .progress = volume_job_on_progress,
                              .ask = volume_job_on_ask,
                              .userdata = j };
-        int r = volumes ? json_add_string(params, "volumes", volumes) : 0;
+        int r = key ? json_add_string(params, key, value) : 0;
 
         if (r >= 0)
                 r = json_add(args, "params", params);
@@ -57,7 +59,7 @@ static void reap(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (run(j, "reap", json_get_string(j->args, "wiped"), REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
+        if (run(j, "reap", "volumes", json_get_string(j->args, "wiped"), REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
                 volume_job_end(j, NULL, &err);
 }
 
@@ -112,16 +114,22 @@ bool volume_wipe_begin(VolumeJob *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(j->core->config, j->storage);
         const char *value = s ? storage_config_get(s, "saferemove") : NULL;
+        bool purges = j->op == &volume_ops[VOLUME_FREE] && s && s->type && type_find_action(s->type, "purge");
 
-        if (!removes_data(j) || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe"))
+        if (!purges && (!removes_data(j) || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe")))
                 return false;
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);
+        if (purges) {
+                if (run(j, "purge", "volume", j->volname, 0, on_reaped, &err) < 0)
+                        volume_job_end(j, NULL, &err);
+                return true;
+        }
         if (j->task)
                 task_log(j->task, "%s:%s%s", j->storage, j->volname,
                          j->op == &volume_ops[VOLUME_FREE] ? " is removed; zeroing its data"
                                                            : ": zeroing the freed space");
-        if (run(j, "wipe", NULL, 0, on_wiped, &err) < 0)
+        if (run(j, "wipe", NULL, NULL, 0, on_wiped, &err) < 0)
                 volume_job_end(j, NULL, &err);
         return true;
 }

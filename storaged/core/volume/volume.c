@@ -230,12 +230,18 @@ static bool has_flag(const StorageConfig *s, const char *property)
         return value && str_eq(value, "1");
 }
 
+/* Its worker must not activate the storage first: that finishes some of them unreported, even in a dry run. */
+static bool repairs_removals(const VolumeJob *j, const StorageConfig *s)
+{
+        return j->op == &volume_ops[VOLUME_REPAIR] && s->type && type_find_action(s->type, "purge");
+}
+
 /* Preallocating a volume and zeroing it take as long as writing it: too long for the storage's own worker. */
 static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
 {
         const char *preallocation = storage_config_get(s, "preallocation");
 
-        if (j->op == &volume_ops[VOLUME_FREE] && has_flag(s, "saferemove"))
+        if ((j->op == &volume_ops[VOLUME_FREE] && has_flag(s, "saferemove")) || repairs_removals(j, s))
                 return true;
         return volume_op_has(j->op, OP_LONG) || (j->op == &volume_ops[VOLUME_ALLOC] && preallocation &&
                                                  (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));
@@ -264,7 +270,7 @@ static int submit(VolumeJob *j, const char *op, worker_done_fn done, struct stor
                 return err->code;
         if (j->is_patient) /* the call itself may be the first to meet the stall */
                 call.timeout_usec = MAX(call.timeout_usec, PATIENT_TIMEOUT_USEC);
-        call.needs_activation = volume_op_needs_activation(j->op, s);
+        call.needs_activation = volume_op_needs_activation(j->op, s) && !repairs_removals(j, s);
         if (!is_usable || job_is_long(j, s)) {
                 call.timeout_usec = is_usable ? 0 : call.timeout_usec;
                 /* The worker has a copy; without ours the stream ends with it. `j` may be freed here. */

@@ -275,6 +275,32 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         self.assertIn(v[3], d.volids("kube"), "not yet freed is whole")
         d.done(d.delete(at("kube", "/content/" + v[3])))
 
+    def test_nothing_waits_for_the_removal_of_a_large_image(self):
+        pool = self.add_rbd()
+        other = self.d.alloc("kube", vmid=100, size="4096")
+        self.d.pvesm("free", self.d.alloc("kube", vmid=101, size="8G"))
+        self.assertEqual(self.leftovers(pool)["trash"], [])
+        # Without an object map, this takes hours.
+        self.python("rbd.RBD().create(io(sys.argv[1]), 'vm-102-disk-0', 500 << 40, old_format=False, features=rbd.RBD_FEATURE_LAYERING)", pool)
+        self.d.delete(self.d.at("kube", "/content/kube:vm-102-disk-0"))
+        wait_until(lambda: self.leftovers(pool)["trash"], "the removal has begun", 60, 0.5)
+        self.d.pvesm("activate", other)
+        self.d.alloc("kube", vmid=103, size="4096")
+        self.d.kill()
+        d = self.start_daemon()
+        d.pvesm("activate", other)
+        self.assertIn("REMOVAL_UNFINISHED", d.pvesm("health", "kube", check=False).out)
+
+    def test_the_next_removal_finishes_a_large_one(self):
+        pool = self.add_rbd()
+        large = self.d.alloc("kube", vmid=100, size="8G")
+        d = self.killed_at("rbd.free.in-trash", lambda d: d.request("DELETE", d.at("kube", "/content/" + large)))
+        d.stop()
+        self.python("rbd.RBD().create(io(sys.argv[1]), sys.argv[2], 8 << 30)", pool, f"storaged-import~{self.d.node}~1~1")
+        d = self.start_daemon()
+        d.pvesm("free", d.alloc("kube", vmid=101, size="4096"))
+        self.assertEqual(self.leftovers(pool), {"images": [], "trash": []})
+
     def test_half_a_rollback_is_refused_until_it_is_repeated(self):
         self.add_rbd()
         v = self.d.alloc("kube", vmid=100, size="256M")

@@ -128,6 +128,7 @@ export const taskName = catalogue({
     '停止接管存储',
     'Припинення керування сховищем',
   ],
+  purge: ['Delete data', 'Daten löschen', '删除数据', 'Видалення даних'],
   wipe: [
     'Erase removed volumes',
     'Entfernte Volumes überschreiben',
