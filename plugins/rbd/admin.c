@@ -147,6 +147,8 @@ const struct storaged_action rbd_actions[] = {
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ, volume_params },
         { "purge", "Delete the data of this volume and of others that this node has removed",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
+        { "finish-rollback", "Finish an interrupted rollback, unless the image was written since",
+          STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         CEPH_FENCING_ACTIONS,
         { 0 },
 };
@@ -239,6 +241,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
                 return rbdstore_flatten(self, args, fn, userdata, err);
         if (self && strcmp(action, "purge") == 0)
                 return rbdstore_purge(self, args, err);
+        if (self && strcmp(action, "finish-rollback") == 0)
+                return rbdstore_finish_rollback(self, args, err);
         while (i < sizeof(runs) / sizeof(runs[0]) && strcmp(runs[i].name, action) != 0)
                 i++;
         if (i == sizeof(runs) / sizeof(runs[0]))

@@ -5,19 +5,23 @@
  * may be partly changed. Before anyone uses it, it must be rolled back: newer snapshots are removed, and the image is
  * reset to the noted snapshot. This is only done if nobody has the image open, because a running import has.
  *
- * A rollback has a note, too, with "@" before the snapshot's name. Nodes of 0.3.0 find no such snapshot, and refuse the
- * image. Only the administrator repeats a rollback: Ceph's tools may have finished it, and a guest may have run since.
+ * A rollback has a note, too: "@SNAPSHOT@CLIENT". Nodes of 0.3.0 find no such snapshot, and refuse the image. Ceph's
+ * tools may have finished it, and a guest may have run since. But every writer has to take the image's lock. So while
+ * that client still has the lock, an activation finishes the rollback; else only the administrator does.
  */
 #include <endian.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "rbd/import.h"
+#include "rbd/watchers.h"
 
 #define NOTES "rbd_storaged_imports" /* an object that maps the image's id to the snapshot */
 #define NOTES_MAX 1000u
 #define ID_MAX 128
 #define ROLLBACK_PREFIX "@"
+#define DEAD_CLIENT_S 45 /* Ceph drops it after 30 s */
 
 /* --- notes */
 
@@ -52,12 +56,13 @@ static int note_remove(RbdStore *s, const char *id)
 
 typedef struct Note {
         char id[ID_MAX], base[DIFF_NAME_MAX];
+        uint64_t client; /* of a rollback; or 0 */
 } Note;
 
 /* The next note; false at the end. Skips invalid entries (too long). */
 static bool note_next(rados_omap_iter_t iter, Note *ret)
 {
-        char *key = NULL, *value = NULL;
+        char *key = NULL, *value = NULL, *client;
         size_t n = 0;
 
         while (rados_omap_get_next(iter, &key, &value, &n) == 0 && key) {
@@ -66,6 +71,10 @@ static bool note_next(rados_omap_iter_t iter, Note *ret)
                 (void) snprintf(ret->id, sizeof(ret->id), "%s", key);
                 memcpy(ret->base, value, n);
                 ret->base[n] = '\0';
+                client = str_skip(ret->base, ROLLBACK_PREFIX) ? strchr(ret->base + 1, '@') : NULL;
+                ret->client = client ? strtoull(client + 1, NULL, 10) : 0;
+                if (client)
+                        *client = '\0';
                 return true;
         }
         return false;
@@ -159,19 +168,60 @@ int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char
         if (r >= 0)
                 r = note_find(s, note.id, &(Note) { 0 });
         is_repeated = r > 0;
-        if (is_repeated && (r = rebuild_map(s, image, name, err)) < 0)
-                return r;
-        (void) snprintf(note.base, sizeof(note.base), ROLLBACK_PREFIX "%s", snap);
+        (void) snprintf(note.base, sizeof(note.base), ROLLBACK_PREFIX "%s@%" PRIu64, snap,
+                        rados_get_instance_id(s->cluster.rados));
         if (r >= 0)
                 r = note_set(s, note.id, note.base);
         if (r < 0)
                 return image_fail(s, r, "roll back", name, err);
+        if (is_repeated && (r = rebuild_map(s, image, name, err)) < 0)
+                return r;
         r = rbd_snap_rollback_with_progress(image, snap, on_rollback_progress, s);
         if (r == -EROFS && !is_repeated) /* librbd has not begun: the image is locked, or a mirror's copy */
                 (void) note_remove(s, note.id);
         if (r >= 0)
                 r = note_remove(s, note.id);
         return r < 0 ? image_fail(s, r, "finish the rollback of", name, err) : 0;
+}
+
+/* 1: a rollback has stopped, and nobody has written since. -EBUSY: the same, but the image is still open. */
+static int find_stopped_rollback(RbdStore *s, const char *name, Note *note, STORAGED_ERR)
+{
+        AUTO(image_closep) rbd_image_t look = NULL;
+        char id[ID_MAX] = "";
+        int r = image_open(s, name, NULL, IMAGE_READ, &look, err);
+
+        if (r < 0)
+                return r;
+        r = rbd_get_id(look, id, sizeof(id));
+        if (r >= 0)
+                r = note_find(s, id, note);
+        if (r < 0)
+                return image_fail(s, r, "check for interrupted imports into", name, err);
+        if (r == 0 || !watchers_is_locker(look, note->client))
+                return 0;
+        return image_check_unused(s, look, name, "finish the rollback of", err) ?: 1;
+}
+
+int rbdstore_finish_rollback(RbdStore *s, const struct storaged_config *args, STORAGED_ERR)
+{
+        const struct storaged_host *host = s->cluster.host;
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        Note note = { 0 };
+        int r = host->parse_volname(host->handle, storaged_config_get(args, "volume"), &vol, err);
+
+        CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "activate '%s'", vol.name);
+        ceph_cluster_set_streaming(&s->cluster);
+        if (r >= 0)
+                r = store_open(s, err) ?: find_stopped_rollback(s, vol.name, &note, err);
+        for (unsigned i = 0; r == -EBUSY && i < DEAD_CLIENT_S; i++) {
+                (void) sleep(1);
+                r = find_stopped_rollback(s, vol.name, &note, err);
+        }
+        if (r <= 0)
+                return r;
+        host->log(host->handle, STORAGED_LOG_WARNING, "finishing the interrupted rollback of '%s'", vol.name);
+        return rbdstore_rollback(s, &vol, note.base + strlen(ROLLBACK_PREFIX), err);
 }
 
 /* Rolls the image, which is open for writing, back to `base`. */

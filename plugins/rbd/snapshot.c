@@ -76,7 +76,12 @@ int rbdstore_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
                 r = store_fault(s, "rbd.rollback.before", err);
         if (r >= 0)
                 r = image_open(s, vol->name, NULL, IMAGE_WRITE, &image, err);
-        return r < 0 ? r : image_roll_back(s, image, vol->name, snap, err);
+        if (r < 0)
+                return r;
+        r = image_roll_back(s, image, vol->name, snap, err);
+        if (r == -ETIMEDOUT) /* closing the image would release the lock, which lets an activation finish this */
+                s->cluster.host->give_up(s->cluster.host->handle, err);
+        return r;
 }
 
 int rbdstore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)

@@ -129,6 +129,8 @@ int rbdstore_export_difference(void *self, STORAGED_VOL, const struct storaged_d
 int import_clean(RbdStore *s, STORAGED_ERR);  /* removes leftovers of interrupted imports of this node */
 int receive_clean(RbdStore *s, STORAGED_ERR); /* undoes interrupted imports of differences (receive.c) of any node */
 int receive_report(RbdStore *s, storaged_finding_fn fn, void *userdata, STORAGED_ERR); /* unfinished rollbacks */
+/* The action `finish-rollback`. It does nothing if the image may have been written since. */
+int rbdstore_finish_rollback(RbdStore *s, const struct storaged_config *args, STORAGED_ERR);
 
 /* scan.c */
 int rbdstore_scan(const struct storaged_host *host, const struct storaged_config *args, storaged_scan_fn fn,

@@ -9,6 +9,7 @@
 #include "rbd/watchers.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #define ANSWER_MS 1000 /* watchers that don't answer in time are listed, too */
 
@@ -75,7 +76,7 @@ int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret)
         return 0;
 }
 
-int watchers_list_lockers(rbd_image_t image, StrList *ret)
+static int list_lockers(rbd_image_t image, bool by_name, StrList *ret)
 {
         char tag[128], ids[1024], cookies[1024], addresses[1024];
         size_t n_tag = sizeof(tag), n_ids = sizeof(ids), n_cookies = sizeof(cookies), n_addresses = sizeof(addresses);
@@ -83,10 +84,24 @@ int watchers_list_lockers(rbd_image_t image, StrList *ret)
         ssize_t n = rbd_list_lockers(image, &exclusive, tag, &n_tag, ids, &n_ids, cookies, &n_cookies, addresses,
                                      &n_addresses);
 
-        for (const char *at = addresses; n > 0; n--, at += strlen(at) + 1)
+        for (const char *at = by_name ? ids : addresses; n > 0; n--, at += strlen(at) + 1)
                 if (strlist_adds(ret, at) < 0)
                         return -ENOMEM;
         return n == -ENOENT ? 0 : (int) n;
+}
+
+int watchers_list_lockers(rbd_image_t image, StrList *ret)
+{
+        return list_lockers(image, false, ret);
+}
+
+bool watchers_is_locker(rbd_image_t image, uint64_t client)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        char name[32];
+
+        (void) snprintf(name, sizeof(name), "client.%" PRIu64, client);
+        return list_lockers(image, true, &names) >= 0 && strlist_has(&names, name);
 }
 
 int watchers_read_writers(rados_ioctx_t io, rbd_image_t image, Watchers *ret)

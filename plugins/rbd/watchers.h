@@ -12,6 +12,8 @@ typedef struct Watchers {
 
 /* Appends the addresses of the clients that held a lock when `image` was opened. They may be dead. */
 int watchers_list_lockers(rbd_image_t image, StrList *ret);
+/* Whether the client with that instance id is known to hold the lock, alive or not. */
+bool watchers_is_locker(rbd_image_t image, uint64_t client);
 /* Omits the daemons of rbd-mirror, which copy an image while a guest uses it. -ERANGE: more than WATCHERS_MAX. */
 int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret);
 /*

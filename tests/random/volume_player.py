@@ -147,6 +147,8 @@ class VolumePlayer:
             self.w.wait_for(n, f"pvesm holders {volid} --output-format json | grep -qxF []", "usable", "Ceph has dropped the killed client")
         is_half_removed = step.verb == "remove-snapshot" and step.name in self.list_snapshots(n, before[step.disk])
         if is_half_removed or step.verb in ("rollback", "resize", "reclaim"):
+            if step.verb == "rollback" and self.w.history.layout == "rbd" and not before[step.disk].is_template:
+                self.insist(n, f"pvesm activate {self.ids[before[step.disk].vmid]}")
             with contextlib.suppress(Refused):
                 data = self.read(n, before[step.disk])
                 if all(reasons := [volumes.difference(state[step.disk].blocks, data) for state in (before, after)]):

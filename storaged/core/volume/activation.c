@@ -143,6 +143,20 @@ static int call_through_stall(Job *j, VolumeJob *v, const char *mode, json_objec
         return r;
 }
 
+/* Finishing an interrupted rollback takes long, so the plugin does that as an action, in a worker of its own. */
+static int call_after_rollback(Job *j, VolumeJob *v, const char *mode, json_object **ret, struct storaged_error *err)
+{
+        const struct storaged_pair volume = { "volume", v->volname };
+        int r = call_through_stall(j, v, mode, ret, err);
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+
+        if (r != -EUCLEAN || !s || !s->type || !type_find_action(s->type, "finish-rollback"))
+                return r;
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = job_act_here(j, &(ActionCall) { s->type->name, "finish-rollback", v->storage, &volume, 1 }, NULL, err);
+        return r < 0 ? r : call_through_stall(j, v, mode, ret, err);
+}
+
 static int set_mode(Job *j, VolumeJob *v, const char *mode, bool *ret_is_unchanged, struct storaged_error *err)
 {
         Lease *lease = &v->records->lease;
@@ -154,7 +168,7 @@ static int set_mode(Job *j, VolumeJob *v, const char *mode, bool *ret_is_unchang
                 r = job_fenceable_check(j, v->storage, err);
         *ret_is_unchanged = r < 0 || is_unreachable(v);
         if (r >= 0)
-                r = call_through_stall(j, v, mode, &reply, err);
+                r = call_after_rollback(j, v, mode, &reply, err);
         *ret_is_unchanged |= is_refusal(r);
         client = json_get(reply, "client");
         /* The lease notes what client of the storage this node is, in case another node has to fence it. */

@@ -301,17 +301,29 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         d.pvesm("free", d.alloc("kube", vmid=101, size="4096"))
         self.assertEqual(self.leftovers(pool), {"images": [], "trash": []})
 
-    def test_half_a_rollback_is_refused_until_it_is_repeated(self):
-        self.add_rbd()
+    def half_a_rollback(self):
         v = self.d.alloc("kube", vmid=100, size="256M")
         self.d.pvesm("snapshot", "add", v, "empty")
         self.inside("qemu-io", "-f", "raw", *(f"-cwrite -P 7 {4 * n}M 512" for n in range(64)), self.d.path(v))
         self.d.pvesm("snapshot", "add", v, "later")
         d = self.killed_at("rbd.rollback.half", lambda d: d.request("POST", d.at("kube", "/rollback"), dict(volume=v, snapname="empty")))
-        for words in ("activate", v), ("snapshot", "add", v, "mixed"), ("health", "kube"):
+        for words in ("snapshot", "add", v, "mixed"), ("health", "kube"):
             said = d.pvesm(*words, check=False)
             self.assertIn(f"pvesm snapshot rollback {v} empty", said.out + said.err)
-        wait_until(lambda: d.pvesm("snapshot", "rollback", v, "empty", check=False).rc == 0, "the killed client is gone", 60, 1)
+        return d, v
+
+    def test_half_a_rollback_is_refused_if_another_client_has_written(self):
+        self.add_rbd()
+        d, v = self.half_a_rollback()
+        self.inside("qemu-io", "-f", "raw", "-cwrite -P 9 0 512", d.path(v))
+        self.assertIn(f"pvesm snapshot rollback {v} empty", d.pvesm("activate", v, check=False).err)
+        self.inside("qemu-io", "-f", "raw", "-cread -P 9 0 512", d.path(v))
+        d.pvesm("snapshot", "rollback", v, "empty")
+        d.pvesm("activate", v)
+
+    def test_half_a_rollback_is_finished_by_the_activation(self):
+        self.add_rbd(username="plain", keyring=self.new_key("plain", mon="profile rbd", osd="profile rbd"))
+        d, v = self.half_a_rollback()
         d.pvesm("activate", v)
         self.assertEqual(self.names(d, v), ["empty", "later"])
         # A write uncovers what the object map has hidden.

@@ -54,6 +54,7 @@ export const taskName = catalogue({
   download: ['Download', 'Herunterladen', '下载', 'Завантаження'],
   resize: ['Resize volume', 'Volume-Größe ändern', '调整卷大小', 'Зміна розміру тому'],
   snapshot: ['Snapshot', 'Snapshot', '快照', 'Знімок'],
+  'finish-rollback': ['Finish rollback', 'Zurücksetzen abschließen', '完成回滚', 'Завершення відкочування'],
   rollback: ['Roll back', 'Zurücksetzen', '回滚', 'Відкочування'],
   delsnapshot: ['Remove snapshot', 'Snapshot entfernen', '移除快照', 'Вилучення знімка'],
   clone: ['Clone', 'Klonen', '克隆', 'Клонування'],
