@@ -290,7 +290,8 @@ static bool worker_handle(Worker *w, const Frame *f)
                 if (error_from_frame(f, w->label, &err)) {
                         struct storaged_error end = STORAGED_ERROR_INIT;
 
-                        (void) error_set(&end, -ECONNRESET, "%s: the worker gave up (running call: %s)", w->label,
+                        (void) error_set(&end, err.code == -ETIMEDOUT ? -ETIME : -ECONNRESET,
+                                         "%s: the worker gave up (running call: %s)", w->label,
                                          w->has_call ? w->op : "none");
                         worker_end(w, &end, &err);
                         return false;

@@ -231,6 +231,8 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         (void) snprintf(rt->why_gone, sizeof(rt->why_gone), "%s", why->text);
         borrower_drop(&rt->borrower);
         rt->is_calling = rt->is_activated = false;
+        if (why->code == -ETIME) /* it has reported a timeout and exited: no crash, and the next call may work */
+                return;
         if (why->code == -ETIMEDOUT) {
                 rt->n_hangs++;
                 runtime_set_state(rt, STORAGE_UNRESPONSIVE, why->text);

@@ -104,7 +104,9 @@ struct VolumeJob {
         bool is_check_final; /* false: the in-use check is asked for the first time, before the lock is taken */
         uint64_t check_usec; /* when it began; 0: it can't be repeated */
         unsigned n_checks;
-        void *checked; /* what the in-use check has found; or NULL */
+        uint64_t repeat_until_usec;    /* after a timeout; 0: never, because the lock is its caller's */
+        struct storaged_error timeout; /* why a change was repeated */
+        void *checked;                 /* what the in-use check has found; or NULL */
         void (*checked_free)(void *checked);
         reply_fn before_end; /* or NULL; gets `checked` and the result, and calls volume_job_end() again */
 };

@@ -89,7 +89,13 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
 {
         Reply reply = { .data = result };
         reply_fn before_end = TAKE(j->before_end);
+        struct storaged_error both = STORAGED_ERROR_INIT;
 
+        /* The first attempt may have taken effect after all, and be the reason why this one fails. */
+        if (err && err->code != -ETIMEDOUT && err->code != -ECANCELED && j->timeout.code < 0) {
+                (void) error_set(&both, -ETIMEDOUT, "%s; %s", j->timeout.text, err->text);
+                err = &both;
+        }
         if (before_end) {
                 before_end(j->checked, &reply, err);
                 return;
@@ -121,6 +127,8 @@ static json_object *result_volid(const VolumeJob *j, json_object *result)
         return json_object_new_string(volid);
 }
 
+static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err);
+
 /* The worker is done. A listing may be long: it is passed on as text. */
 static void job_answered(VolumeJob *j, const char *body, size_t len, const struct storaged_error *err)
 {
@@ -128,7 +136,7 @@ static void job_answered(VolumeJob *j, const char *body, size_t len, const struc
         AUTO_JSON *result = NULL;
         Reply raw = { .raw = body, .raw_len = len };
 
-        if (!err && volume_wipe_begin(j))
+        if (err ? repeat_after_stall(j, err) : volume_wipe_begin(j))
                 return;
         if (err) {
                 failure = *err;
@@ -309,6 +317,8 @@ static void on_step_done(void *userdata, const Reply *reply, const struct storag
 {
         VolumeJob *j = userdata;
 
+        if (err && !j->next && repeat_after_stall(j, err))
+                return;
         if (err || !j->next)
                 volume_job_end(j, err ? NULL : reply->data, err);
         else
@@ -352,7 +362,49 @@ static int await_storage(Job *j, void *request, json_object **ret, struct storag
         return job_storage_await(j, v->storage, err);
 }
 
+static void job_prepare(VolumeJob *j);
 static void job_prepare_patiently(VolumeJob *j);
+
+static void job_rewind(VolumeJob *j)
+{
+        j->lock = cluster_lock_release(j->lock);
+        free(TAKE(j->records));
+        if (j->checked)
+                j->checked_free(TAKE(j->checked));
+        j->before_end = NULL;
+        j->is_check_final = false;
+}
+
+static int pause_for_storage(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        return job_sleep(j, USEC_PER_SEC, err) ?: await_storage(j, request, ret, err);
+}
+
+/*
+ * If one OSD of many hangs, only the calls that need it time out. Starts and changes of a volume then begin again, and
+ * leave their locks to others meanwhile. A second alloc or clone could make a second volume.
+ */
+static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(j->core->config, j->storage);
+        bool is_change = volume_op_has(j->op, OP_WRITES) && volume_op_has(j->op, OP_LOCKED);
+
+        if (err->code != -ETIMEDOUT || j->is_stopped || now_usec() >= j->repeat_until_usec ||
+            !(is_change || j->op == &volume_ops[VOLUME_ACTIVATE]) || !s || !s->type ||
+            s->type->naming != STORAGED_NAMING_RBD)
+                return false;
+        if (storage_get_status(j->core, s)->state == STORAGE_UNRESPONSIVE && !storage_may_be_stalled(j->core, s->id))
+                return false;
+        if (is_change)
+                j->timeout = *err;
+        j->failure = (struct storaged_error) STORAGED_ERROR_INIT;
+        j->merge = (Merge) { 0 };
+        j->n_checks = 0;
+        free(TAKE(j->body));
+        job_rewind(j);
+        volume_job_step(j, pause_for_storage, job_prepare);
+        return true;
+}
 
 /* The in-use check leaves out the images on a storage that does not answer, so after a stall it begins again. */
 static void job_change_or_repeat(VolumeJob *j)
@@ -361,12 +413,7 @@ static void job_change_or_repeat(VolumeJob *j)
                 volume_job_step(j, volume_change_begin, job_work);
                 return;
         }
-        j->lock = cluster_lock_release(j->lock);
-        free(TAKE(j->records));
-        if (j->checked)
-                j->checked_free(TAKE(j->checked));
-        j->before_end = NULL;
-        j->is_check_final = false;
+        job_rewind(j);
         job_prepare_patiently(j);
 }
 
@@ -760,6 +807,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         j->access.has_hold = call->has_hold;
         j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;
+        j->repeat_until_usec = j->lock ? 0 : now_usec() + c->stall_wait_s * USEC_PER_SEC;
         j->stream_fd = call->stream_fd ? TAKE_FD(*call->stream_fd) : -EBADF;
         j->storage = strdup(volume_get_storage(c, call));
         j->volname = strdup(call->volname ? call->volname : "");

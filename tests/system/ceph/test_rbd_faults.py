@@ -223,6 +223,28 @@ for i in range(n):
         self.assertEqual(self.volume(vmid=100), f"kube:vm-100-disk-{min(n, 50)}")
 
 
+class TwoOsds(CephTest):
+    CEPH = {"osds": 2}
+
+    def test_a_change_waits_for_an_osd_that_the_status_does_not_ask(self):
+        pool = self.add_rbd()
+        self.mon("osd set", key="nodown")
+
+        def osd_of(name):
+            return self.mon("osd map", pool=pool, object=name)["acting_primary"]
+        vmid = next(n for n in range(100, 1000) if osd_of(f"rbd_id.vm-{n}-disk-0") != osd_of("rbd_directory"))
+        volume, osd = self.d.alloc("kube", vmid=vmid, size="4096"), 1 - osd_of("rbd_directory")
+        for words in ("snapshot", "add", volume, "s1"), ("resize", volume, "8M"), ("free", volume):
+            with self.subTest(words[0]), concurrent.futures.ThreadPoolExecutor() as threads:
+                ceph.osd_stop(self.lab, osd)
+                try:
+                    change = threads.submit(self.d.pvesm, *words)
+                    concurrent.futures.wait([change], timeout=1.5 * SOON)
+                finally:
+                    ceph.osd_resume(self.lab, osd)
+                change.result()
+
+
 class Steps(CephTest):
     """A worker is killed between two steps; the operation is done again by another one, and nothing is left."""
     @classmethod
