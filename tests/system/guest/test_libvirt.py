@@ -80,6 +80,23 @@ class Libvirt(ClusterTest):
         tickets = os.path.join(self.shared, "priv/storaged/tickets")
         wait_until(lambda: not os.listdir(tickets), "no hand-over is under way", 60, 0.05)
 
+    def test_a_reload_finds_a_new_hook(self):
+        """The package's postinst relies on it."""
+        libvirtd, hook = self.libvirtds[self.n1], self.n1.root + "/etc/libvirt/hooks/qemu.d/storaged"
+
+        def is_refused():
+            started = self.virsh(self.n1, "create", self.domain, check=False)
+            self.virsh(self.n1, "destroy", "web", check=False)
+            return "n2" in started.err
+        libvirtd.stop()
+        os.rename(hook, self.tmp + "/hook")
+        libvirtd.start()
+        os.rename(self.tmp + "/hook", hook)
+        self.n2.d.pvesm("activate", self.volid)
+        self.assertFalse(is_refused())
+        libvirtd.process.send_signal(signal.SIGHUP)
+        wait_until(is_refused, "libvirt calls the hook", 60)
+
     def test_libvirt_calls_the_hook(self):
         n1, n2 = self.n1, self.n2
         self.virsh(n1, "create", self.domain)
