@@ -19,7 +19,10 @@ report:
         mov     al, byte ptr [0x8000]
         mov     dx, 0x3f8
         out     dx, al
+        mov     cx, word ptr [ticks]
+idle:
         hlt
+        loop    idle
         inc     dword ptr [0x8000]
         mov     ax, 0x4300
         call    transfer
@@ -38,5 +41,7 @@ sectors:
         .word   1
         .word   0x8000, 0
         .quad   1
-        .org    510
+        .org    508
+ticks:  /* of the timer between two writes; a test may raise it in its copy */
+        .word   1
         .word   0xaa55

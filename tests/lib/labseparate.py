@@ -8,6 +8,7 @@ from harness import wait_until
 from labkit import ceph, nfs
 
 PATIENCE = 900
+STOPPED = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
 # The file server runs on the host: this stands in for ssh.
 HOOK = """#!/bin/sh
 call=$(mktemp /share/hook/XXXXXX)
@@ -57,8 +58,8 @@ class SeparateWords:
         pathlib.Path(self.lab.share, f"{name}.keyring").write_text(f"[client.{name}]\n\tkey = {key}\n")
         return f"--pool {name} --monhost {ceph.NETWORK[0]} --username {name} --keyring /share/{name}.keyring --krbd 1"
 
-    def run_until_stopped(self, words):
-        stopped = "grep -q '^State:.T' /proc/$(cat /run/storaged.pid)/status"
+    def run_until_stopped(self, words, n=1):
+        """n1 runs the command, until storaged on node n stops at its fault point."""
         self.must(1, f"rm -f /run/ended; setsid sh -c 'pvesm separate {words}; touch /run/ended' > /run/separate.log 2>&1 < /dev/null &")
-        wait_until(lambda: self.on(1, f"{stopped} || test -e /run/ended")[0] == 0, f"separate {words} stops or ends", PATIENCE, 2)
-        self.assertEqual(self.on(1, stopped)[0], 0, self.must(1, "cat /run/separate.log"))
+        wait_until(lambda: self.on(n, STOPPED)[0] == 0 or self.on(1, "test -e /run/ended")[0] == 0, f"separate {words} stops or ends", PATIENCE, 2)
+        self.assertEqual(self.on(n, STOPPED)[0], 0, self.must(1, "cat /run/separate.log"))
