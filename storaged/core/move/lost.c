@@ -65,6 +65,9 @@ static int undo(Job *j, Move *m, MoveDisk *d, const char *node, struct storaged_
         int r = d->to ? marks_is_ours(j, m, d->to, err) : 0;
 
         if (r > 0) {
+                r = move_do(j, VOLUME_STAT, d->from, err); /* without it, the copy is all that is left */
+                if (r < 0)
+                        return r;
                 r = job_check_in_use(j, d->to, NULL, IN_USE_DISCARD, err);
                 if (r >= 0)
                         r = end_lease(j, d->to, node, err);
@@ -92,10 +95,17 @@ static int settle(Job *j, const Mark *source, const char *target, struct storage
         MoveDisk d = { .from = source->from, .to = (char *) target };
         int r = job_lock(j, "lost-moves", false, LOCK_WAIT_USEC, &lock, err) ?: marks_read(j, d.from, &now, err);
 
-        if (r >= 0 && str_eq(now.id, m.id) && now.state == source->state)
-                r = lost_find_live(j, &now, &d.live, err);
-        if (r < 0 || d.live == SIDE_UNKNOWN)
+        if (r < 0 || !str_eq(now.id, m.id) || now.state != source->state)
                 return r;
+        r = lost_find_live(j, &now, &d.live, err);
+        if (r < 0)
+                return r;
+        /* A <vmid>.conf that names the source may have been restored since, or not be that of the guest that ran. */
+        if (now.state == MARK_SWITCHING && d.live != SIDE_TO) {
+                log_warning("the removed node '%s' was switching '%s' to its copy: unmark the one to keep",
+                            source->node, d.from);
+                return 0;
+        }
         r = (d.live == SIDE_TO ? finish : undo)(j, &m, &d, source->node, err);
         if (r >= 0)
                 log_info("the move of '%s' by the removed node '%s' is settled: '%s' is live", d.from, source->node,

@@ -581,8 +581,9 @@ class TwoNodes(Moving, Nodes):
         self.crash_at("committed")
         self.unmark_on_n2(*self.nodes["n2"].volids("bb"), self.volumes[0])
 
-    def remove_n1_after(self, step):
+    def remove_n1_after(self, step, meanwhile=lambda: None):
         self.crash_at(step)
+        meanwhile()
         self.d = self.nodes["n2"]
         self.assertEqual(len(self.marks()), 2)
         pathlib.Path(self.cluster, "priv/storaged/removed-nodes").write_text("1 1 n1\n")
@@ -593,6 +594,17 @@ class TwoNodes(Moving, Nodes):
         self.remove_n1_after("copied")
         wait_until(lambda: not self.marks(), "the move is undone", PATIENCE)
         self.assertEqual((self.d.volids("bb"), self.take_over().status), ([], 200))
+
+    def test_copy_of_a_removed_node_outlives_its_source(self):
+        self.remove_n1_after("copied", pathlib.Path(self.d.path(self.volumes[0])).unlink)
+        wait_until(lambda: "removed node" in self.d.log, "the move is judged", PATIENCE)
+        self.assertEqual(len(self.d.volids("bb")), 1)
+
+    def test_copy_of_a_removed_node_outlives_a_restored_configuration(self):
+        self.configure(self.volumes[0])
+        self.remove_n1_after("settled", lambda: self.configure(self.volumes[0]))
+        wait_until(lambda: "removed node" in self.d.log, "the move is judged", PATIENCE)
+        self.assertEqual((len(self.d.volids("bb")), len(self.marks())), (1, 2))
 
     def test_switch_of_a_removed_node_is_finished(self):
         self.configure(self.volumes[0])
