@@ -14,13 +14,14 @@
 #include "wire/volname.h"
 
 #define LINK_ACTION "link-layers"
+#define SNAPSHOT_MAX_S 300 /* for one disk, with the wait for its lock */
 
 static const char *const actions[] = { "add", "remove" };
 
 static const JsonField disk_fields[] = {
         JSON_STRING(ChangeDisk, storage, "storage", JSON_REQUIRED),
         JSON_STRING(ChangeDisk, volname, "volname", JSON_REQUIRED),
-        JSON_STRING(ChangeDisk, device, "device", JSON_REQUIRED),
+        JSON_STRING(ChangeDisk, device, "device"),
         { 0 },
 };
 
@@ -38,6 +39,7 @@ static const JsonField fields[] = {
         JSON_STRING(Change, child_name, "child"),
         JSON_STRING(Change, child_link, "child-link"),
         JSON_STRING(Change, child_file, "child-file"),
+        JSON_UINT(Change, partial_until, "partial-until"),
         { 0 },
 };
 
@@ -141,6 +143,18 @@ int change_save(Job *j, const Change *c, struct storaged_error *err)
         int r = journal ? name_journal(c, &name, err) : error_oom(err);
 
         return r ?: job_record_write(j, RECORD_SNAPSHOT, name, journal, NULL, err);
+}
+
+/* The journal is seldom written again, because the guest may be paused. */
+int change_announce_disk(Job *j, Change *c, struct storaged_error *err)
+{
+        uint64_t until = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC + SNAPSHOT_MAX_S;
+        int r = change_fault("snap.disk", err);
+
+        if (r < 0 || c->disks.n == 1 || c->partial_until >= until)
+                return r;
+        c->partial_until = until + SNAPSHOT_MAX_S;
+        return change_save(j, c, err);
 }
 
 int change_forget(Job *j, const Change *c, struct storaged_error *err)

@@ -3,8 +3,8 @@
 /*
  * One change of the snapshots of a guest's disks. For this room only.
  *
- * At every step the volumes, read by their names, have all that the guest has written. So nothing needs the journal if
- * QEMU or the node dies. It tells the next storaged which running guest to look at.
+ * At every step the volumes, read by their names, have all that the guest has written. So no data needs the journal if
+ * QEMU or the node dies. It tells the next storaged which guest to look at.
  */
 #include "core/guest/control.h"
 #include "core/snapshot/layers.h"
@@ -34,8 +34,9 @@ typedef struct Change {
         VEC(ChangeDisk) disks;
         bool has_paused;                            /* we have to resume the guest */
         bool may_be_frozen;                         /* we have to thaw it */
-        bool is_in_place;                           /* in-place.c */
+        bool is_in_place;                           /* in-place.c, or the guest is stopped */
         char *child_name, *child_link, *child_file; /* the newer snapshot that is being merged into this one; or NULL */
+        uint64_t partial_until; /* not 0: the new snapshot may be on only some disks, and is no younger than this */
         /* Not in the journal: */
         Guest guest;
         GuestControl control;
@@ -57,6 +58,8 @@ int change_hold(Core *core, Change *c, struct storaged_error *err);
 /* -EBUSY if the guest has a journal. */
 int change_check_first(Job *j, const Change *c, struct storaged_error *err);
 int change_save(Job *j, const Change *c, struct storaged_error *err);
+/* Before each disk gets a new snapshot. */
+int change_announce_disk(Job *j, Change *c, struct storaged_error *err);
 int change_forget(Job *j, const Change *c, struct storaged_error *err);
 
 /* Whether its snapshots can change under a running guest. */
@@ -101,6 +104,8 @@ bool in_place_is_file(const Core *core, const ChangeDisk *d);
 int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err);
 /* Takes `change`. */
 int in_place_add(Job *j, Change *change, struct storaged_error *err);
+/* After a crash that the guest has survived: removes the new snapshot, unless all disks have it. */
+void in_place_drop_partial(Job *j, Change *c);
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
 /* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */

@@ -7,6 +7,7 @@
 
 #include "core/config/traits.h"
 #include "core/guest/volumes.h"
+#include "wire/json-rows.h"
 #include "wire/volname.h"
 
 #define FILES_BYTES_MAX (UINT64_C(128) << 30)
@@ -86,6 +87,19 @@ int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_erro
         return in_place_check(j, d, err) ?: check_pause(j, c, err) ?: change_disk(j, c, d, false, err);
 }
 
+void in_place_drop_partial(Job *j, Change *c)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const ChangeDisk *last = &c->disks.items[c->disks.n - 1];
+        AUTO_JSON *rows = NULL;
+
+        if (change_call(j, c, last, VOLUME_LIST_SNAPSHOTS, json_object_new_object(), &rows, &why) < 0 ||
+            json_find_row(rows, "name", c->name))
+                return;
+        for (const ChangeDisk *d = c->disks.items; d < last; d++)
+                (void) change_disk(j, c, d, false, &why); /* not all of them have it */
+}
+
 int in_place_add(Job *j, Change *change, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -101,14 +115,14 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err)
         c->is_in_place = true;
         r = change_freeze(j, c, err) ?: change_pause(j, c, err) ?: change_fault("snap.paused", err);
         while (r >= 0 && n < c->disks.n) {
-                r = change_disk(j, c, &c->disks.items[n], true, err);
+                r = change_announce_disk(j, c, err) ?: change_disk(j, c, &c->disks.items[n], true, err);
                 if (r >= 0 || r == -ETIMEDOUT) /* it may still be taken, after the guest was resumed */
                         n++;
         }
         settled = settle_change(j, c, &why);
         if (settled < 0)
                 job_log(j, "WARN: storaged keeps trying to resume the guest: %s", why.text);
-        for (size_t i = 0; r < 0 && i < n; i++)
+        for (size_t i = 0; r < 0 && i < n && c->disks.items[i].hold; i++)
                 if (change_disk(j, c, &c->disks.items[i], false, &why) < 0)
                         job_log(j, "WARN: '%s' may keep the snapshot: %s", c->disks.items[i].volname, why.text);
         if (settled < 0)

@@ -56,7 +56,7 @@ static int pin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err
 
 static int add_overlay(Job *j, Change *c, ChangeDisk *d, json_object *overlays, struct storaged_error *err)
 {
-        int r = change_step(j, c, d, "add", c->name, err) ?: change_read_layers(j, c, d, err);
+        int r = change_announce_disk(j, c, err) ?: change_step(j, c, d, "add", c->name, err) ?: change_read_layers(j, c, d, err);
 
         if (r < 0)
                 return r;

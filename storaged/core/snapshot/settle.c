@@ -3,11 +3,13 @@
 #include "core/snapshot/change.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include <storaged/plugin.h>
 
 #include "base/log.h"
 #include "core/job/record.h"
+#include "core/volume/removal.h"
 #include "host/guest-process.h"
 
 /* The snapshot's image takes the name of its child, so the header above must keep that name. libvirt has changed it. */
@@ -93,6 +95,36 @@ static int unpin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *e
         return r;
 }
 
+/* No storage is asked here: one that is down would keep all disks held. An older removal keeps its record. */
+static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
+{
+        uint64_t since = MIN(c->partial_until, clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
+        AUTO(strlist_deinit) StrList group = STRLIST_INIT;
+        int r;
+
+        CHANGE_EACH_DISK (d, c) {
+                AUTO(freep) char *volid = NULL;
+
+                if (str_printf(&volid, "%s:%s", d->storage, d->volname) < 0 || strlist_adds(&group, volid) < 0)
+                        return error_oom(err);
+        }
+        VEC_EACH (volid, &group)
+                if (!removal_is_interrupted(job_get_core(j), *volid))
+                        job_removal_note(j,
+                                         &(Removal) { *volid, c->name, c->user, LIMIT_UNSET, since, .group = group });
+        r = change_forget(j, c, err);
+        CHANGE_EACH_DISK (d, c)
+                d->hold = hold_free(d->hold);
+        VEC_EACH (volid, &group)
+                job_removal_end(j, *volid, -ESRCH);
+        return r;
+}
+
+static bool is_guest_gone(const Change *c)
+{
+        return !c->guest.is_running || guest_process_has_ended(c->process, 0);
+}
+
 int settle_finish(Job *j, Change *c, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -114,6 +146,8 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
                 if (r >= 0 && !c->is_cut_short && !c->is_in_place)
                         (void) change_act(j, d, "protect-layers", NULL, NULL, NULL,
                                           &ignored); /* or its next start does */
+        if (r >= 0 && c->partial_until > 0 && (c->is_cut_short || is_guest_gone(c)))
+                return leave_to_removals(j, c, err);
         return r ?: change_forget(j, c, err);
 }
 
@@ -148,7 +182,12 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
 
 static int retry(Job *j, void *change, struct storaged_error *err)
 {
-        return settle_change(j, change, err);
+        Change *c = change;
+        int r = settle_change(j, c, err);
+
+        if (r >= 0 && c->is_in_place && c->partial_until > 0 && !is_guest_gone(c))
+                in_place_drop_partial(j, c);
+        return r;
 }
 
 static void release(void *change)

@@ -295,15 +295,25 @@ static int roll_back(Job *j, Command *c, struct storaged_error *err)
 static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = change_hold(job_get_core(j), c->change, err);
+        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
+        bool may_be_partial;
         size_t n = 0;
 
+        if (r < 0)
+                return r;
         job_undo(j);
-        while (r >= 0 && n < c->needs.n && (r = call_disk(j, c, n, VOLUME_SNAPSHOT, err)) >= 0)
-                n++;
+        c->change->is_in_place = true;
+        while (r >= 0 && n < c->needs.n) {
+                r = change_announce_disk(j, c->change, err) ?: call_disk(j, c, n, VOLUME_SNAPSHOT, err);
+                n += r >= 0;
+        }
+        may_be_partial = r == -ECONNRESET || r == -ETIMEDOUT;
         for (size_t i = 0; r < 0 && i < n; i++)
-                if (call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0)
-                        job_log(j, "WARN: '%s' keeps the snapshot: %s", c->needs.items[i]->volid, why.text);
+                may_be_partial |= call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0;
+        if (!may_be_partial)
+                c->change->partial_until = 0;
+        if (settle_finish(j, c->change, &why) < 0)
+                (void) settle_later(job_get_core(j), TAKE(c->change)); /* or the next storaged does */
         return r;
 }
 

@@ -32,6 +32,7 @@ static const JsonField fields[] = {
         JSON_BOOL(Removal, is_live, "live"),
         JSON_BOOL(Removal, is_borrowed, "borrowed"),
         JSON_STRING(Removal, upid, "upid"),
+        JSON_STRINGS(Removal, group, "group"),
         { 0 },
 };
 
@@ -90,6 +91,22 @@ static int read_record(Attempt *a, const char *volid)
         return r ?: json_struct_read(fields, record, &a->removal, NULL) < 0 ? -ENOENT : 0;
 }
 
+/* 1: a volume of the group lacks the snapshot. One that was freed since proves nothing. */
+static int is_partial(const Attempt *a)
+{
+        VEC_EACH (volid, &a->removal.group) {
+                AUTO_JSON *rows = NULL;
+                int r = job_volume_by_id(a->job, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, *volid,
+                                         json_object_new_object(), &rows, a->err);
+
+                if (r == -EOPNOTSUPP || (r >= 0 && !json_find_row(rows, "name", a->removal.snapshot)))
+                        return 1;
+                if (r < 0 && r != -ENOENT)
+                        return r;
+        }
+        return 0;
+}
+
 static int read_volume(Attempt *a)
 {
         int r = job_read_lease(a->job, a->removal.volume, &a->records, a->err);
@@ -98,7 +115,12 @@ static int read_volume(Attempt *a)
         a->snapshot = json_find_row(a->snapshots, "name", a->removal.snapshot);
         if (!json_get(a->snapshot, "deleting") && json_get_uint(a->snapshot, "ctime", 0) > a->removal.since)
                 a->snapshot = NULL;
-        return r;
+        if (a->snapshot && a->removal.group.n > 0) {
+                r = is_partial(a);
+                if (r == 0)
+                        a->snapshot = NULL;
+        }
+        return r > 0 || r == -EOPNOTSUPP ? 0 : r;
 }
 
 /* The record may have changed until the hold was taken. */
@@ -121,7 +143,10 @@ static bool is_small(const Attempt *a)
         json_object *child = json_find_row(a->snapshots, "parent", a->removal.snapshot);
         AUTO_JSON *top = NULL;
         unsigned n_users = json_get(a->snapshot, "current") != NULL;
+        const StorageConfig *s = config_find(job_get_core(a->job)->config, a->storage);
 
+        if (a->removal.group.n > 0 && s && !storage_has_chains(s) && !storage_get_volume_group(s))
+                return true; /* nothing is merged */
         JSON_EACH (row, a->snapshots)
                 n_users += str_eq(json_get_string(row, "parent"), a->removal.snapshot);
         if (n_users > 1)

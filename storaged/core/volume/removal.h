@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The removal of a snapshot is noted on its node before it begins, so that it is finished after a crash. */
+#include "base/str.h"
 #include "core/job/duty.h"
 
 typedef struct Removal {
@@ -10,6 +11,7 @@ typedef struct Removal {
         bool is_live;     /* its guest was running, or has been started since */
         bool is_borrowed; /* the removal has taken the volume's lease for itself */
         char *upid;       /* of the task that repeats it; or NULL */
+        StrList group;    /* the volumes that were to get a new snapshot together: it stays if all have it */
 } Removal;
 
 /* Sets `since`, if it is 0. A failure is only logged: a full root disk must not keep anybody from making room. */

@@ -66,6 +66,21 @@ class Kills(SnapshotCase):
             guest.start(1)
             self.doCleanups()
 
+    def test_a_snapshot_of_one_of_two_disks_is_removed(self):
+        guest = self.guest(Drive, 2)
+        self.die_at("snap.named", f"pvesm guest snapshot add {guest.name} half")
+        written = guest.freeze()
+        guest.kill()
+        self.assertEqual([self.chain(guest, disk) for disk in (0, 1)], [["half"], []])
+        self.restart_storaged()
+        self.wait_settled()
+        self.run_on(1, f"pvesm activate {guest.volume}")
+        self.assertEqual(self.names(guest), [])
+        self.assertGreaterEqual(guest.count(), written)
+        guest.start(1)
+        self.snapshot(guest, "add", "half")
+        self.assertEqual([self.chain(guest, disk) for disk in (0, 1)], [["half"], ["half"]])
+
     def test_guest_of_qemu_dies_too(self):
         self.guest_dies(Drive)
 

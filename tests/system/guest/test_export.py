@@ -145,6 +145,19 @@ class InPlace(WithLibvirt, DaemonTest):
         self.boot(self.volid, self.d.alloc("two", 100, format="qcow2", size="130G"))
         self.assertIn("too large for a short pause", self.snapshot("add", "new", check=False).err)
 
+    def test_a_crash_leaves_no_partial_snapshot(self):
+        for survives in True, False:
+            self.d.stop()
+            self.start_daemon(env={"STORAGED_FAULTS": "snap.disk=kill@2"})
+            self.snapshot("add", "half", check=False)
+            self.d.wait_dead()
+            if not survives:
+                self.virsh("destroy", "web")
+            self.start_daemon()
+            wait_until(lambda: not self.snapshot("list", "--output-format", "json").json, "it is removed", 60, 0.5)
+            if survives:
+                self.guest.writes()
+
     def test_a_chain_gets_no_inner_snapshot(self):
         self.virsh("destroy", "web")
         path = self.d.get("/storage/two")["path"]

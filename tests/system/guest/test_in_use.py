@@ -94,6 +94,34 @@ class Rollback(DaemonTest):
         self.d.pvesm("activate", self.volids[1])
         self.on_both("-r", "-c", "read -P 0 0 64k")
 
+    def crash_between_snapshots(self):
+        self.prepare()
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "snap.disk=kill@2"})
+        self.d.pvesm("guest", "snapshot", "add", "100", "half", check=False)
+        self.d.wait_dead()
+        self.assertEqual(self.have("half"), [True, False])
+
+    def have(self, name):
+        return [name in run("qemu-img", "snapshot", "-l", path).out for path in self.paths]
+
+    def recover(self):
+        self.start_daemon()
+        for folder in "snapshots", "removals":
+            wait_until(lambda f=folder: not list(pathlib.Path(self.d.root, "var/lib/storaged", f).glob("*.json")), "the recovery", 60)
+
+    def test_a_partial_snapshot_is_removed_after_a_crash(self):
+        self.crash_between_snapshots()
+        self.recover()
+        self.assertEqual((self.have("half"), self.have("before")), ([False, False], [True, True]))
+        self.on_both("-r", "-c", "read -P 7 0 64k")
+
+    def test_a_partial_snapshot_stays_if_it_was_completed(self):
+        self.crash_between_snapshots()
+        run("qemu-img", "snapshot", "-c", "half", self.paths[1])
+        self.recover()
+        self.assertEqual(self.have("half"), [True, True])
+
     def test_a_start_waits_for_the_end_of_an_interrupted_merge(self):
         self.prepare("--snapshot-as-volume-chain", "1")
         self.crash("delete-snapshot.merged", "guest", "snapshot", "remove", "100", "before")
