@@ -55,6 +55,7 @@
 #include "core/guest/definitions.h"
 #include "core/guest/follow.h"
 #include "core/guest/pauses.h"
+#include "core/guest/renamed.h"
 #include "core/guest/resume.h"
 #include "core/ha/failover/suspend.h"
 #include "core/hook/event.h"
@@ -135,6 +136,7 @@ static const Duty *const duties[] = {
         &snapshot_duty,         /* core/snapshot/settle.c */
         &checkpoints_duty,      /* core/guest/checkpoints.c */
         &removal_duty,          /* core/volume/removal.c */
+        &rename_duty,           /* core/guest/renamed.c */
         &rollback_duty,         /* core/snapshot/rollback.c */
         &hook_events_duty,      /* core/hook/event.c */
         &migration_duty,        /* core/migration/migration.c */

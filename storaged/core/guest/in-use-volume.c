@@ -8,11 +8,13 @@
 
 #include "access/access.h"
 #include "base/clock.h"
+#include "base/fault.h"
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/guest/definitions.h"
 #include "core/guest/overlays.h"
+#include "core/guest/renamed.h"
 #include "core/nodes/running.h"
 #include "core/guest/switch.h"
 #include "core/job/task.h"
@@ -32,12 +34,15 @@ typedef struct Checked {
         VEC(int) locks;
         json_object *result; /* of the operation; after a rename, the volume's new id */
         bool is_harmless;    /* only the size in the configurations matters */
+        bool is_noted;       /* renamed.h */
 } Checked;
 
 static void checked_free(void *data)
 {
         Checked *g = data;
 
+        if (g->is_noted)
+                rename_settle_later(g->request->core, g->volid);
         inventory_deinit(&g->guests);
         for (size_t i = 0; i < g->locks.n; i++)
                 closep(&g->locks.items[i]);
@@ -180,6 +185,21 @@ static int check_chain(Job *j, Checked *g, struct storaged_error *err)
                        ?: in_use_check_chain(&g->guests, g->volid, deleted, err);
 }
 
+static int note_rename(Job *j, Checked *g, struct storaged_error *err)
+{
+        AUTO_JSON *guests = json_object_new_array();
+
+        VEC_EACH (i, &g->followers) {
+                Guest bare = g->guests.guests.items[*i];
+
+                bare.needs.n = 0;
+                if (json_push(guests, guest_to_json(&bare)) < 0)
+                        return error_oom(err);
+        }
+        g->is_noted = true;
+        return job_rename_note(j, g->volid, json_get_uint(g->request->args, "vmid", 0), guests, err);
+}
+
 static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory again = { 0 };
@@ -210,7 +230,9 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
         if (r >= 0 && get_size_rule(g->request))
                 r = prepare_size_followers(j, g, err);
         /* The task that had the lock may have started the guest. */
-        return r < 0 || g->locks.n == 0 ? r : job_check_in_use_locked(j, &g->query, intent, &again, err);
+        if (r >= 0 && g->locks.n > 0)
+                r = job_check_in_use_locked(j, &g->query, intent, &again, err);
+        return r >= 0 && intent == IN_USE_RENAME && g->followers.n > 0 ? note_rename(j, g, err) : r;
 }
 
 static enum in_use_intent intent_of(const VolumeJob *request)
@@ -401,7 +423,7 @@ static int follow_size_run(Job *j, void *data, json_object **ret, struct storage
 static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const Checked *g = data;
+        Checked *g = data;
         GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->result), .with_snapshots = true };
         VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
         AUTO_JSON *path = NULL;
@@ -409,7 +431,7 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
 
         (void) ret;
         job_undo(j);
-        r = job_volume(j, &call, &path, &why);
+        r = fault_point("rename.following") ?: job_volume(j, &call, &path, &why);
         pair.to_path = json_get_string(path, "path");
         for (size_t i = 0; i < g->followers.n; i++) {
                 const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
@@ -430,6 +452,7 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
                             guest->id, pair.to) >= 0)
                         report(g->request, line);
         }
+        g->is_noted = job_rename_forget(j, g->volid, &why) < 0;
         return 0;
 }
 

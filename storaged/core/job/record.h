@@ -38,6 +38,7 @@ enum record_kind {
         RECORD_RUNNING,
         RECORD_SNAPSHOT,
         RECORD_REMOVAL,
+        RECORD_RENAME,
         RECORD_MOVE,
         RECORD_MARK,
         RECORD_LOCAL_MARK,

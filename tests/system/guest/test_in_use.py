@@ -358,6 +358,30 @@ class OneNode(Refusals, DaemonTest):
         self.assertIn("can't be written", self.d.pvesm("task", "log", task).out)
         self.assertEqual(conf.read_text().count("virtio0: st:100/base-100-boot.qcow2,"), 2)
 
+    def interrupt_rename(self, point, *command, meanwhile=lambda: None):
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": point + "=kill"})
+        self.assertNotEqual(self.d.pvesm(*command, check=False).rc, 0)
+        if point == "rename.following":
+            self.d.wait_dead()
+            meanwhile()
+            self.start_daemon()
+        wait_until(lambda: not list(pathlib.Path(self.d.root).glob("var/lib/storaged/renames/*")), "the recovery", 60)
+
+    def test_a_stopped_guest_follows_an_interrupted_rename(self):
+        conf = self.conf(f"virtio0: {self.volid}\n")
+        self.d.alloc("st", 300, format="qcow2")
+        self.interrupt_rename("dir.rename.done", "rename", self.volid, "--vmid", "300")
+        self.assertEqual(conf.read_text(), "virtio0: st:300/vm-300-disk-1.qcow2\n")
+        self.interrupt_rename("rename.following", "template", "st:300/vm-300-disk-1.qcow2")
+        self.assertEqual(conf.read_text(), "virtio0: st:300/base-300-disk-1.qcow2\n")
+
+    def test_an_interrupted_rename_takes_no_disk_of_another_guest(self):
+        conf = self.conf(f"virtio0: {self.volid}\n")
+        self.interrupt_rename("rename.following", "rename", self.volid, "--vmid", "300",
+                              meanwhile=lambda: self.conf("virtio0: st:300/vm-300-disk-0.qcow2\n", 300))
+        self.assertEqual(conf.read_text(), f"virtio0: {self.volid}\n")
+
     def test_a_stopped_guest_follows_the_size(self):
         text = f"virtio0: {self.volid},size=%s,ssd=1\nvirtio1: st:100/vm-100-disk-9.raw,size=1M\n\n[old]\nvirtio0: {self.volid},size=1M\n"
         conf = self.conf(text % "1M")

@@ -176,6 +176,12 @@ class Libvirt(ClusterTest):
         pathlib.Path(self.tmp, "variant.xml").write_text(text)
         return self.tmp + "/variant.xml"
 
+    def test_a_lease_lapses_with_an_undefined_managed_save(self):
+        n1, n2 = self.nodes
+        for words in ("define", self.domain), ("start", "web"), ("managedsave", "web"), ("undefine", "web", "--managed-save"):
+            self.virsh(n1, *words)
+        self.virsh(n2, "create", self.domain)
+
     def test_a_lease_lapses_with_its_guest(self):
         n1, n2 = self.nodes
         lease = pathlib.Path(self.shared, "priv/storaged/leases/pool", self.volid[5:].replace("/", "%2F"))

@@ -84,6 +84,18 @@ class Libvirt(WithLibvirt, DaemonTest):
         self.virsh("start", "web")
         self.domain_runs_on("one:300/vm-300-disk-0.raw")
 
+    def test_a_stopped_guest_follows_an_interrupted_rename(self):
+        self.boot(self.volid)
+        self.power_off(self.volid)
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "rename.following=kill"})
+        self.d.pvesm("rename", self.volid, "--vmid", "300", check=False)
+        self.d.wait_dead()
+        self.start_daemon()
+        wait_until(lambda: "guest web now has" in self.d.log, "the recovery", 60)
+        self.virsh("start", "web")
+        self.domain_runs_on("one:300/vm-300-disk-0.raw")
+
     def test_a_change_does_not_keep_the_lock_from_the_hook(self):
         self.boot(self.volid)
         self.virsh("destroy", "web")
