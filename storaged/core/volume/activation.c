@@ -23,6 +23,7 @@
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
 #include "wire/json-build.h"
+#include "wire/wwid.h"
 
 #define TIDY_WAIT_USEC (2 * USEC_PER_SEC)
 
@@ -277,6 +278,29 @@ static int find_rival_lun(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
+/* A move marks only the name that it was given. The mark of a removed storage could never be lifted. */
+static int adopt_lun_mark(Job *j, VolumeRecords *v, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList marks = { 0 };
+        int r = v->mark.state == MARK_NONE ? job_record_list(j, RECORD_MARK, &marks, err) : 0;
+
+        VEC_EACH (record, &marks) {
+                const char *other = json_get_string(record->data, "volume") ?: "", *volname;
+                AUTO(freep) VolumeRecords *theirs = NULL;
+                char storage[STORAGE_ID_MAX];
+
+                if (volid_split(other, storage, &volname, NULL) < 0 ||
+                    !storage_has_whole_luns(config_find(job_get_core(j)->config, storage)) ||
+                    !wwid_is_same(wwid_in_volid(other), wwid_in_volid(v->volid)))
+                        continue;
+                r = job_read_mark(j, other, &theirs, err);
+                if (r >= 0)
+                        v->mark = theirs->mark;
+                break;
+        }
+        return r;
+}
+
 /* Other storages may offer a whole LUN under other names, or keep their volumes on it. */
 static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
 {
@@ -287,7 +311,7 @@ static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
         r = group_check_lun_is_free(v->core, v->volid, err);
         if (r < 0 || v->records->is_local || lease_is_held(&v->records->lease))
                 return r;
-        return job_aside(j, find_rival_lun, v->records, err);
+        return adopt_lun_mark(j, v->records, err) ?: job_aside(j, find_rival_lun, v->records, err);
 }
 
 static int follow(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)

@@ -130,6 +130,17 @@ class Luns(DaemonTest):
         self.add([1])
         self.cli_refused(self.d.pvesm("activate", "san:0.0.1.scsi-SVENDOR_MODEL_1", check=False), text=volume(1).split(":")[1])
 
+    def test_a_moved_lun_is_outdated_under_all_its_names(self):
+        self.add([1, 2])
+        self.d.pvesm("add", "multipath", "twin", "--content", "images")
+        old = f"twin:36{1:031x}"
+        mark = {"version": 1, "state": "moved", "volume": old, "from": old, "to": "st:100/vm-100-disk-0.raw", "node": "n1", "id": "1", "since": 1}
+        self.put(f"etc/pve/priv/storaged/marks/{old.replace(':', '%3A')}.json", json.dumps(mark))
+        self.cli_refused(self.d.pvesm("activate", volume(1), check=False), text=f"'{old}' was moved")
+        self.cli_refused(self.d.pvesm("activate", volume(2), check=False), text="udev has not created")
+        self.d.pvesm("unmark", old)
+        self.cli_refused(self.d.pvesm("activate", volume(1), check=False), text="udev has not created")
+
     def test_storages_that_offer_one_lun_share_its_lock(self):
         self.add([1, 2])
         self.d.pvesm("add", "multipath", "twin", "--content", "images")
