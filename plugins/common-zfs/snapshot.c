@@ -4,7 +4,9 @@
 #include <inttypes.h>
 
 #include "common-zfs/operations.h"
+#include "common/text.h"
 
+#define JOBS_MAX (1u << 20)
 #define SAVED_QUOTA "pve-storage:refquota" /* snapshots have no quota of their own */
 
 static bool is_internal(const char *snap)
@@ -86,11 +88,27 @@ int zfs_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
         return zfs_put_back(z, family.items, state, r, err);
 }
 
+/* Without its last snapshot, __replicate_JOB_TIME__, a job of Proxmox VE can't continue. */
+static int refuse_replicated(const Zfs *z, const char *snap, STORAGED_ERR)
+{
+        const char *rest = str_skip(snap, "__replicate_");
+        AUTO(freep) char *jobs = NULL;
+        ZfsWord job;
+
+        if (!rest || text_read(ZFS_WORD("%s/etc/pve/replication.cfg", z->host->root), JOBS_MAX, &jobs) < 0 || !jobs)
+                return 0;
+        job = zfs_word("%.*s", (int) strcspn(rest, "_"), rest);
+        if (!strstr(jobs, ZFS_WORD(": %s\n", job.text)))
+                return 0;
+        return error_set(err, -EBUSY, "a replication job needs snapshot '%s': run `pvesr delete %s` instead", snap,
+                         job.text);
+}
+
 int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int r = (vol->is_base ? refuse_internal(snap, err) : 0) ?: zfs_find_to_change(z, vol, snap, &family, err);
+        int r = (vol->is_base ? refuse_internal(snap, err) : 0) ?: refuse_replicated(z, snap, err) ?: zfs_find_to_change(z, vol, snap, &family, err);
         const Dataset *s = family_find_snapshot(&family, snap);
 
         r = r ?: dataset_check_unneeded(s, err) ?: zfs_commit(z, "delete-snapshot.before", err);

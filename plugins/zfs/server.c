@@ -58,6 +58,17 @@ int server_check_provider(const Server *s, STORAGED_ERR)
                                          "the iSCSI provider '%.40s' is not supported, only LIO", provider);
 }
 
+/* Proxmox VE names the key after the portal as it is written; ours is in lower case. */
+static ZfsWord find_stem(const Server *s, const char *root)
+{
+        ZfsWord ours = zfs_word("%s/etc/pve/priv/zfs/%s", root, s->portal.host);
+        const char *written = strcasestr(target_get(s->target, "portal") ?: "", s->portal.host);
+
+        if (!written || access(ZFS_WORD("%s_id_rsa", ours.text), F_OK) == 0)
+                return ours;
+        return zfs_word("%s/etc/pve/priv/zfs/%.*s", root, (int) strlen(s->portal.host), written);
+}
+
 /* All calls share one connection, until the pinned key changes. Without one, root's known hosts count. */
 int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 {
@@ -65,8 +76,7 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
         AUTO(strbuf_deinit) StrBuf line = STRBUF_INIT;
         AUTO(freep) char *pinned = NULL;
         const Server *s = (Server *) z;
-        ZfsWord stem = zfs_word("%s/etc/pve/priv/zfs/%s", z->host->root, s->portal.host),
-                known = zfs_word("%s_known_hosts", stem.text);
+        ZfsWord stem = find_stem(s, z->host->root), known = zfs_word("%s_known_hosts", stem.text);
         int r = text_read(known.text, KNOWN_HOSTS_MAX, &pinned);
 
         if (r < 0)

@@ -102,6 +102,19 @@ static int wait_for_link(const char *path, const char *full, STORAGED_ERR)
 
 /* --- file systems */
 
+const char *local_get_mountpoint(Local *l)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *text = NULL;
+
+        if (l->knows_mountpoint || ZFS_READ(&l->zfs, &text, &ignored, "list", "-Ho", "mountpoint", l->zfs.dataset) < 0)
+                return l->mountpoint;
+        text[strcspn(text, "\n")] = '\0';
+        if (text[0] == '/') /* not "none" or "legacy" */
+                (void) snprintf(l->mountpoint, sizeof(l->mountpoint), "%s", text[1] ? text : "");
+        return l->mountpoint;
+}
+
 static int mount_at(Zfs *z, const char *path, const char *full, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
@@ -142,7 +155,8 @@ static int unmount(Zfs *z, const Dataset *d, STORAGED_ERR)
 
 static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)
 {
-        (void) snprintf(ret, PATH_MAX, "%s/%s", is_filesystem ? ((Local *) z)->mountpoint : z->device_dir, name);
+        (void) snprintf(ret, PATH_MAX, "%s/%s", is_filesystem ? local_get_mountpoint((Local *) z) : z->device_dir,
+                        name);
         return is_filesystem ? mount_at(z, ret, ZFS_FULL(z, name), err) : wait_for_link(ret, ZFS_FULL(z, name), err);
 }
 
@@ -159,7 +173,7 @@ static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
         int r = d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err);
 
         if (r == 0 && d->is_filesystem) /* ZFS only removes it when it unmounts by itself */
-                (void) rmdir(ZFS_WORD("%s/%s", ((Local *) z)->mountpoint, d->name));
+                (void) rmdir(ZFS_WORD("%s/%s", local_get_mountpoint((Local *) z), d->name));
         return r;
 }
 

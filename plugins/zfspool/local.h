@@ -6,11 +6,14 @@
 typedef struct Local {
         Zfs zfs;
         char mountpoint[STORAGED_VOLNAME_MAX];
+        bool knows_mountpoint;
         struct storaged_status last;
         uint64_t slow_since_ms; /* 0: the pool has answered */
 } Local;
 
 extern const ZfsAccess local_access;
 
+/* The storage's property; else where ZFS mounts the dataset; else /DATASET. Borrowed. */
+const char *local_get_mountpoint(Local *l);
 /* -EBUSY if the disk is open, mounted, or below another device. */
 int local_check_unused(const char *full, STORAGED_ERR);

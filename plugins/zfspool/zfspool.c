@@ -27,6 +27,7 @@ static int start(const struct storaged_host *host, const struct storaged_config 
         (void) snprintf(l->zfs.device_dir, sizeof(l->zfs.device_dir), "/dev/zvol/%s", l->zfs.dataset);
         (void) snprintf(l->mountpoint, sizeof(l->mountpoint), "%s%s", mountpoint ? "" : "/",
                         mountpoint ?: l->zfs.dataset);
+        l->knows_mountpoint = mountpoint;
         while (str_ends_with(l->mountpoint, "/"))
                 *strrchr(l->mountpoint, '/') = '\0';
         *ret_self = TAKE(l);
@@ -107,11 +108,10 @@ static int try_storage(void *self, const struct storaged_identify_spec *spec, st
 
 static int path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
 {
-        const Local *l = self;
         int r = zfs_path(self, vol, snap, ret, ret_size, err);
 
         if (r == 0 && zfs_is_subvol(vol))
-                (void) snprintf(ret, ret_size, "%s/%s", l->mountpoint, vol->name);
+                (void) snprintf(ret, ret_size, "%s/%s", local_get_mountpoint(self), vol->name);
         return r;
 }
 

@@ -510,6 +510,16 @@ static bool ends_bitmaps(const Plan *p)
         return p->stat->has_bitmaps && !(is_by_libvirt ? str_eq(p->format, "qcow2") : str_eq(p->stream, "qcow2+size"));
 }
 
+static bool check_replication(Plan *p)
+{
+        VEC_EACH (name, &p->source->snapshots)
+                if (p->loss && str_skip(*name, "__replicate_"))
+                        return refuse(p, OBSTACLE_IN_USE,
+                                      "remove the job with `pvesr delete`; if it is gone, remove that snapshot",
+                                      "its snapshot '%s' belongs to a replication job", *name);
+        return true;
+}
+
 static void decide(Plan *p)
 {
         if (!check_mark(p) || !check_link(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) ||
@@ -520,7 +530,8 @@ static void decide(Plan *p)
                 return;
         choose_snapshots(p);
         choose_shortcut(p);
-        if (check_guest(p) && check_visible(p) && check_space(p) && p->loss && !p->spec->drop_snapshots)
+        if (check_guest(p) && check_visible(p) && check_space(p) && check_replication(p) && p->loss &&
+            !p->spec->drop_snapshots)
                 (void) refuse(p, OBSTACLE_SNAPSHOTS, "use --drop-snapshots to move it without them",
                               "its snapshots can't go along: %s", p->loss);
 }

@@ -7,7 +7,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import DaemonTest, main, run, wait_until
 
 ZFS = """#!/bin/sh
-case "$*" in *used,keystatus*) printf 'filesystem\\t9\\t9\\t{}\\n' ;; esac
+case "$*" in *used,keystatus*) printf 'filesystem\\t9\\t9\\t{}\\n' ;; *'mountpoint tank/data') echo /mnt/data ;; esac
 """
 
 
@@ -32,6 +32,32 @@ class Answers(DaemonTest):
         self.write_config("zfs: nas\n\tblocksize 16k\n\tiscsiprovider freenas\n\tpool tank\n\tportal 127.0.0.1:1\n\ttarget iqn.2026-01.example:pve\n")
         self.wait_reason("'freenas' is not supported")
         self.d.pvesm("set", "nas", "--disable", 1)
+
+    def test_the_mount_point_comes_from_zfs(self):
+        self.add_pool("available")
+        self.d.settled("one", "active")
+        self.assertEqual(self.d.path("one:subvol-100-disk-0"), "/mnt/data/subvol-100-disk-0")
+
+    def test_the_key_is_named_as_the_portal_is_written(self):
+        self.start_daemon()
+        said = self.d.pvesm("add", "zfs", "nas", "--blocksize", "16k", "--iscsiprovider", "LIO", "--lio_tpg", "tpg1", "--pool", "tank",
+                            "--portal", "LocalHost:1", "--target", "iqn.2026-01.example:pve", "--dry-run", check=False)
+        self.assertIn("LocalHost_id_rsa", said.out + said.err)
+
+    def test_a_replication_job_keeps_its_snapshot(self):
+        self.add_pool("available")
+        self.d.settled("one", "active")
+        run("install", "/dev/stdin", self.root + "/etc/pve/replication.cfg", stdin=b"local: 100-0\n\ttarget n2\n")
+        for job, text in ("100-0", "pvesr delete 100-0"), ("100-1", "tank/data/vm-100-disk-0"):
+            self.assertIn(text, self.d.pvesm("snapshot", "remove", "one:vm-100-disk-0", f"__replicate_{job}_17__", check=False).err)
+
+    def test_a_replicated_disk_does_not_move(self):
+        self.start_daemon()
+        for storage in "aa", "bb":
+            self.d.add_dir(storage)
+        volid = self.d.alloc("aa", format="qcow2")
+        run("qemu-img", "snapshot", "-c", "__replicate_100-0_17__", self.d.path(volid))
+        self.assertIn("pvesr delete", self.d.pvesm("move", volid, "bb", "--format=raw", "--drop-snapshots=1", check=False).err)
 
     def test_a_snapshot_of_sanoid_can_be_named(self):
         self.add_pool("available")
