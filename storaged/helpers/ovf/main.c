@@ -165,6 +165,13 @@ static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
         return error_set(&a->err, -EINVAL, "it has more than %u disks on the bus %s", slots, bus);
 }
 
+static int warn(Appliance *a, const char *type, const char *key, const char *text)
+{
+        json_object *row = json_push_object(a->warnings);
+
+        return json_add_string(row, "type", type) ?: json_add_string(row, "key", key) ?: json_add_text(row, "value", text);
+}
+
 static int add_disk(Appliance *a, const xmlNode *item)
 {
         const char *id = strrchr(value(item, "HostResource"), '/');
@@ -177,7 +184,9 @@ static int add_disk(Appliance *a, const xmlNode *item)
         char slot[16];
 
         if (!file)
-                return 0; /* an empty disk: there is nothing to import */
+                return warn(a, "left-out", "empty-disk", attribute(disk, "diskId"));
+        if (*attribute(disk, "parentRef") && warn(a, "left-out", "parent-disk", attribute(disk, "parentRef")) < 0)
+                return -ENOMEM;
         if (name[0] == '.' || !name[0] || name[strspn(name, NAME_CHARACTERS "_+= ")])
                 return error_set(&a->err, -EINVAL, "its disk '%.128s' is not the plain name of a file beside it", name);
         if (pick_slot(a, item, slot) < 0)
@@ -234,19 +243,15 @@ static int add_item(Appliance *a, const xmlNode *item)
         case ETHERNET:
                 return add_interface(a, item);
         default:
-                return 0;
+                return str_eq(value(item, "ResourceSubType"), "vmware.vtpm") ? warn(a, "left-out", "tpm", NULL) : 0;
         }
 }
 
 static int add_firmware(Appliance *a)
 {
-        json_object *warning;
-
         if (!str_eq(attribute(child_with(a->hardware, "Config", "key", "firmware"), "value"), "efi"))
                 return 0;
-        warning = json_push_object(a->warnings);
-        if (json_add_string(warning, "type", "efi-state-lost") < 0 || json_add_string(warning, "key", "bios") < 0 ||
-            json_add_string(warning, "value", "ovmf") < 0 || json_add_string(a->args, "bios", "ovmf") < 0)
+        if (warn(a, "efi-state-lost", "bios", "ovmf") < 0 || json_add_string(a->args, "bios", "ovmf") < 0)
                 return -ENOMEM;
         return json_add_int(a->disks, "efidisk0", 1);
 }

@@ -183,6 +183,10 @@ class Admission(DaemonTest):
         plain = self.store / "import/b.ovf"
         plain.write_text(DESCRIPTION)
         self.assertEqual(self.metadata("b.ovf").data["disks"]["sata1"]["volid"], "st:import/two.raw")
+        tpm = "<Item><r:ResourceType>1</r:ResourceType><r:ResourceSubType>vmware.vtpm</r:ResourceSubType></Item><Item>"
+        odd = DESCRIPTION.replace('ovf:fileRef="f2"', "").replace('ovf:fileRef', 'ovf:parentRef="d0" ovf:fileRef')
+        plain.write_text(odd.replace("<Item>", tpm, 1))
+        self.assertEqual([w["key"] for w in self.metadata("b.ovf").data["warnings"]], ["tpm", "parent-disk", "empty-disk", "bios"])
         entity = DESCRIPTION.replace("?>", f'?><!DOCTYPE Envelope [<!ENTITY e SYSTEM "{self.secret}">]>').replace("Web", "&e;")
         for text, reason in ((entity, "document type"), (DESCRIPTION.replace("two.raw", "../two.raw"), "plain name"),
                              (DESCRIPTION[:-3], "well-formed"), ("<Envelope/>", "virtual machine")):
