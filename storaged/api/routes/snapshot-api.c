@@ -113,6 +113,10 @@ static const ParamSpec add_params[] = {
           .flags = PARAM_REQUIRED,
           .max_length = 40,
           .description = "Name of the snapshot." },
+        { .name = "description",
+          .type = PARAM_STRING,
+          .flags = PARAM_MULTILINE | PARAM_EMPTY,
+          .description = "For clients of Proxmox VE. It is not stored." },
         { 0 },
 };
 static const ParamSpec remove_params[] = { BWLIMIT_PARAM, { 0 } };

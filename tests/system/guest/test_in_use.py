@@ -81,6 +81,10 @@ class Rollback(DaemonTest):
         write_conf(self.d, 100, conf + "scsi2: /dev/sdz\n")
         self.is_refused_until("would keep its newer data", lambda: write_conf(self.d, 100, conf))
 
+    def test_a_description_is_accepted(self):
+        self.prepare()
+        self.d.done(self.d.post("/nodes/n1/qemu/100/snapshot", snapname="noted", description="Before the\nupgrade"))
+
     def crash(self, point, *command):
         self.d.stop()
         self.start_daemon(env={"STORAGED_FAULTS": f"dir.{point}=kill"})
