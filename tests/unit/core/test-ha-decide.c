@@ -508,9 +508,22 @@ static void migrations_take_turns(void **state)
         assert_false(f->d.nodes[0].is_evacuated);
 }
 
+static void a_member_is_not_called_lost(void **state)
+{
+        AUTO(fixture_freep) Fixture *f = with_lost_node();
+        char text[256];
+
+        (void) state;
+        (void) ha_status_describe(&f->c, 0, (HaStatus) { HA_REASON_UNGUARDED, 0 }, text, sizeof(text));
+        assert_non_null(strstr(text, "does not guard it yet"));
+        (void) ha_status_describe(&f->c, 0, (HaStatus) { HA_REASON_UNGUARDED, LAST }, text, sizeof(text));
+        assert_non_null(strstr(text, "confirm-off"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_member_is_not_called_lost),
                 cmocka_unit_test(migrations_take_turns),
                 cmocka_unit_test(a_start_that_waits_returns_to_the_node_that_has_its_definition),
                 cmocka_unit_test(a_guest_with_dead_files_restarts_in_place_if_no_other_node_can_take_it),

@@ -106,7 +106,9 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
                 status.reason == HA_REASON_MAY_WRITE ||
                 (status.reason == HA_REASON_NODE_SHUT_DOWN && c->nodes[status.subject].state == HA_NODE_LEFT);
 
-        if (may_confirm && (size_t) n < size)
+        if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member) /* as in a forecast */
+                (void) snprintf(buf, size, "node '%s' does not guard it yet", get_subject(c, resource, status));
+        else if (may_confirm && (size_t) n < size)
                 (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
         return buf;
 }
