@@ -221,7 +221,7 @@ static int refuse_missing(const LvmCmd *c, const Survey *s, const char *vg, stru
         if (!vg_record_exists(record))
                 return error_set_param(err, -ENOENT, "vgname",
                                        "%s: this node sees no volume group \"%s\"; is its LUN mapped to "
-                                       "this node? `pvesm scan lvm` lists the groups",
+                                       "this node? `pvesm scan lvm` lists the groups, `pvesm vg add` creates one",
                                        c->what, vg);
         vg_record_list_luns(record, &b);
         SURVEY_EACH (one, s) {

@@ -148,7 +148,7 @@ const MessageCode message_codes[] = {
         /* volumes and tasks */
         { "VOLUME_NOT_FOUND", "{type} storage \"{storage}\" has no volume \"{value}\"" },
         { "VOLUME_HELD", "volume '{volume}' is active on node '{node}' since {text}: deactivate it there, or migrate "
-                         "it with `pvesm migrate`" },
+                         "it with `pvesm migrate`; if that node is dead, fence it and use `pvesm activate --force`" },
         { "VOLUME_IN_USE", "volume '{volume}' is in use by guest {value} ({text}) on node {node}: stop the guest, or "
                            "detach the volume" },
         { "VOLUME_HAS_CLONE",

@@ -165,6 +165,7 @@ class Changes(MachinesTest):
         n3.service("stop", "corosync")
         self.wait_cluster([n1, n2])
         self.pvecm_refused(n1, "delnode n3", f"offline but not fenced, and may still write to volume '{volid}'")
+        self.assertIn("if that node is dead, fence it", n1.d.pvesm("free", volid, check=False).err)
         n1.d.pvesm("fence", "n3", check=False)  # a directory can't fence
         self.pvecm_refused(n1, "delnode n3", "not fenced")
         n1.pvecm("delnode", "n3", "--force")
