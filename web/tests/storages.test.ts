@@ -1,5 +1,5 @@
 // The storage list and Add in a cluster. The scene is in tests/web/test_three_nodes.py.
-import { checkAccessibility, checkView, control, expect, submitLogin, test } from './harness';
+import { checkAccessibility, checkThemes, checkView, control, expect, submitLogin, test } from './harness';
 import { button, field, gone, link, row, see } from './locate';
 import { median, timeOf } from './measure';
 
@@ -131,6 +131,17 @@ test('a lost node keeps its last figures, and without quorum nothing can be chan
   await page.getByRole('menuitem', { name: /^Remove.*A guest of n3 may have it/, disabled: true }).waitFor();
   await page.goto('/storage/images/drain?to=backup');
   expect(await button(page, 'Drain images').getAttribute('aria-description')).toMatch(/^Wait until n3/);
+  const drain = { storage: 'images', state: 'draining', node: 'n3' };
+  await page.route('**/api2/**/images/drain', (route) => route.fulfill({ json: { data: drain } }));
+  await page.goto('/storage/images/drain');
+  await see(page, 'The drain has stopped');
+  await checkThemes(page, 'drain-of-lost-node');
+  const fences = { nodes: [{ node: 'n2', state: 'fenced', storages: [] }] };
+  await page.route('**/api2/**/cluster/fence', (route) => route.fulfill({ json: { data: fences } }));
+  await page.goto('/cluster');
+  await see(row(page, 'n2'), 'Fenced');
+  await checkThemes(page, 'fenced-node');
+  await page.unrouteAll();
   await page.goto('/nodes/n3/local/nodes');
   await control('stop_node', 2);
   await see(page, 'No quorum: 1 of 3 nodes');

@@ -7,10 +7,13 @@ import { Ago } from '../../parts/time';
 import { useStorageRows } from '../storages/use-storages';
 import { t } from './texts';
 import type { Finding, StorageRow, Workers } from './types';
+import { useIsFenced } from './use-fence';
 
 function NodeState({ node, rows }: { node: ClusterNode; rows: StorageRow[] }) {
   const silent = rows.find((row) => row.node_reason);
   const since = node.online ? silent?.node_since : (node.since ?? silent?.node_since);
+  const isFenced = useIsFenced(node.name);
+  if (node.online && isFenced) return <StateText state="warning">{t('fenced')}</StateText>;
   if (node.online && !silent) return <StateText state="ok">{t('online')}</StateText>;
   return (
     <StateText state={node.online ? 'failed' : 'off'} why={since && <Ago time={since} />}>

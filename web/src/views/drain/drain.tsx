@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'react';
-import { path, request, useApi, useObstacle } from '../../api';
+import { path, request, useApi, useCluster, useObstacle } from '../../api';
 import { refresh } from '../../api/queries';
 import { size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
@@ -113,10 +113,13 @@ function useDrain(id: string) {
     { refetchInterval: ({ state }) => (!!upid || state.data?.state === 'draining') && POLL_MS },
   );
   useEffect(() => () => refresh((route) => route === drainRoute(id)), [id, upid]);
+  const node = upid ? task?.node : query.data?.state === 'draining' && query.data.node;
+  const lostNode = useCluster().nodes.find(({ name, online }) => name === node && !online)?.name;
   return {
     query,
+    why: lostNode ? word('nodeIsOffline', { node: lostNode }) : reasonText(query.data?.error),
     upid: upid ?? query.data?.upid,
-    state: upid ? 'draining' : (query.data?.state ?? 'open'),
+    state: lostNode ? 'stopped' : upid ? 'draining' : (query.data?.state ?? 'open'),
     isDone: !!task && outcomeOf(task) === 'ok',
     failure: task && outcomeOf(task) === 'failed' ? exitStatus(task) : undefined,
   } as const;
@@ -124,7 +127,7 @@ function useDrain(id: string) {
 
 export function DrainPage() {
   const id = usePathParam('id');
-  const { query, upid, state, isDone, failure } = useDrain(id);
+  const { query, upid, state, why, isDone, failure } = useDrain(id);
   const undrain = formAction(useObstacle()(MANAGE_STORAGES), undrainForm(id, state));
   // A drain whose plan fails must not be beyond cancelling.
   const mayUndrain = query.data ? query.data.state !== 'open' : !!query.error;
@@ -139,7 +142,7 @@ export function DrainPage() {
           {state === 'open' ? (
             query.data && t('open')
           ) : (
-            <StateText state={STATES[state]} why={reasonText(query.data?.error)}>
+            <StateText state={STATES[state]} why={why}>
               {t(state === 'disabled' && isDone ? 'done' : state, { id })}
             </StateText>
           )}

@@ -1,6 +1,5 @@
 import { useState } from 'react';
-import { type ClusterNode, path, request, useApi, useCluster, useObstacle } from '../../api';
-import type { Schema } from '../../api/types';
+import { type ClusterNode, path, request, useCluster, useObstacle } from '../../api';
 import { t as frameText } from '../../frame/texts';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
@@ -9,14 +8,10 @@ import { type Issue, Issues } from '../../parts/issues';
 import { FormDialog } from '../../parts/manage';
 import { Section } from '../../parts/section';
 import { StateText } from '../../parts/state';
+import { useFence } from '../cluster/use-fence';
 import { useStatusOf } from '../ha/queries';
 import { Holdings } from './holdings';
 import { t } from './texts';
-
-function useFence(name: string) {
-  const { data } = useApi<Schema<'Fencing'>>(useCluster().name && '/cluster/fence');
-  return data?.nodes.find(({ node }) => node === name);
-}
 
 /** The dialog keeps its verb while the node's state changes. */
 export function FenceButtons({ node: { name: node, online, local } }: { node: ClusterNode }) {

@@ -13,6 +13,7 @@ import { Findings } from '../cluster/findings';
 import { t as clusterText } from '../cluster/texts';
 import type { Workers } from '../cluster/types';
 import { useDoctor } from '../cluster/use-doctor';
+import { useIsFenced } from '../cluster/use-fence';
 import { PortTable } from '../san/ports';
 import { t as sanText } from '../san/texts';
 import { SeparateButton } from '../separate/entries';
@@ -57,6 +58,7 @@ function Node({ node }: { node: ClusterNode }) {
     node: name,
     readOnly: true,
   });
+  const isFenced = useIsFenced(name);
   const mayAudit = useMay('Sys.Audit', `/nodes/${name}`);
   const status = useApi<{ uptime: number }>(online ? path`/nodes/${name}/status` : undefined);
   const since = online ? status.data && status.dataUpdatedAt / 1000 - status.data.uptime : offlineSince;
@@ -85,7 +87,7 @@ function Node({ node }: { node: ClusterNode }) {
         }
       >
         {ip && <span>{ip}</span>}
-        <StateText state={online ? 'ok' : 'off'}>
+        <StateText state={!online ? 'off' : isFenced ? 'warning' : 'ok'}>
           {online ? clusterText('online') : word('offline')}{' '}
           {since && (
             <time>

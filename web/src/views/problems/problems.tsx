@@ -1,5 +1,6 @@
 import { Link, useLocation } from 'wouter';
 import { path, request, useApi, useChange, useObstacle } from '../../api';
+import { useMay } from '../../api/obstacle';
 import type { Alarm, Schema } from '../../api/types';
 import { ActionButton } from '../../parts/actions';
 import { ErrorNote } from '../../parts/feedback';
@@ -17,6 +18,8 @@ export function Problems({ storage }: { storage?: string }) {
   const troubles = useCauses(storage);
   const [here] = useLocation();
   const obstacle = useObstacle()({ privilege: 'Sys.Modify', readOnly: true });
+  const mayDrain = useMay('Datastore.Allocate', '/storage');
+  const leadsOn = (to = '') => to !== here && (mayDrain || !/^\/storage\/.+\/drain$/.test(to));
   const acknowledge = useChange(acknowledgeAll);
   const hasAlarm = !storage && troubles.some(({ alarms }) => alarms?.length);
   const targets = useApi<Schema<'NotificationTarget'>[]>(
@@ -46,7 +49,7 @@ export function Problems({ storage }: { storage?: string }) {
       <Issues
         issues={troubles.map((trouble) => ({
           ...trouble,
-          action: trouble.action?.to === here ? undefined : trouble.action,
+          action: leadsOn(trouble.action?.to) ? trouble.action : undefined,
           button: buttonOf(trouble),
         }))}
       />

@@ -1,6 +1,7 @@
 import { useEffect } from 'react';
 import { Link, useLocation } from 'wouter';
 import { request, useChange, useObstacle, useUser } from '../../api';
+import { useMay } from '../../api/obstacle';
 import { markSeen } from '../../api/seen-tasks';
 import { reasonText } from '../../i18n/reasons';
 import { ActionButton } from '../../parts/actions';
@@ -40,7 +41,8 @@ const Steps = ({ task }: { task: TaskStatus }) => (
 function Details({ task }: { task: TaskStatus }) {
   const { upid, node, user } = task;
   const outcome = outcomeOf(task);
-  const origin = originOf(task);
+  const mayDrain = useMay('Datastore.Allocate', '/storage');
+  const origin = (task.type !== 'drain' || mayDrain) && originOf(task);
   const [here] = useLocation();
   const privilege = useUser() === user ? undefined : 'Sys.Modify';
   const obstacle = useObstacle()({ privilege, path: `/nodes/${node}`, node, readOnly: true });
