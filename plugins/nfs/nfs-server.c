@@ -54,6 +54,8 @@ static int take_option(Server *s, char *option, STORAGED_ERR)
                 return parse_port(option, value, &s->port, err);
         if (strcmp(option, "mountport") == 0)
                 return parse_port(option, value, &s->mount_port, err);
+        s->needs_kernel |= str_eq(option, "sec") && !str_eq(value, "sys");
+        s->needs_kernel |= str_eq(option, "xprtsec") && !str_eq(value, "none");
         if (strcmp(option, "proto") == 0) {
                 s->is_rdma = strncmp(value, "rdma", 4) == 0;
                 s->remote.family = strcmp(value, "tcp6") == 0 || strcmp(value, "rdma6") == 0 ? AF_INET6

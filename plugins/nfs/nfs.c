@@ -8,7 +8,7 @@
  *   data      the kernel's mount. For guests, qemu-img and all changes. Only accessed after the server has answered.
  *
  * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, with the mount for both.
- * So is one whose server is too slow for our timeouts, while that lasts.
+ * So is one with Kerberos or TLS, and one whose server is too slow for our timeouts, while that lasts.
  *
  * Invariants: only a probe's thread accesses the mount unless the server has just answered; only this export is ever
  * mounted at its path; a failed activation leaves no mount.
@@ -318,6 +318,7 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
         r = server_init(&n->server, host, storaged_config_get(config, "server"), options, err);
         if (r < 0)
                 return r;
+        n->is_mount_only = n->server.needs_kernel;
         n->export_path = strdup(export_path);
         n->options = strdup(options ? options : "");
         n->net.source = server_source(&n->server, export_path);
@@ -583,6 +584,10 @@ static int nfs_act(const struct storaged_host *host, void *self, const char *act
 {
         Nfs *n = self;
 
+        if (strcmp(action, "fence-probe") == 0 && n->server.needs_kernel)
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s' can't prove a fence with Kerberos or TLS: use power fencing",
+                                 n->fs.storage);
         if (strcmp(action, "fence-probe") == 0 && check_server(n, NULL) == NFS_E_MOUNT_ONLY && n->is_mount_only)
                 return error_set(err, -EOPNOTSUPP, "storage '%s' can't prove a fence: enable NFS 4.0 on its server",
                                  n->fs.storage);

@@ -330,6 +330,15 @@ def a_user_of_qemu_that_is_locked_out():
     run("rm", "-r", ROOT + "/etc/libvirt")
 
 
+def another_kind_of_security():
+    """Only the mount is used. The kernel chooses sys, so this needs no KDC."""
+    export_new("sec", 45)
+    pvesm("add", "nfs", "sec", "--server", "127.0.0.1", "--export", "/tmp/sec", "--path", "/mnt/sec", "--options", "vers=3,nolock,sec=sys:krb5")
+    pvesm("alloc", "sec", "100", "", "1M", "--format", "raw")
+    pvesm("activate", *volids("sec"))
+    assert state("sec")["state"] == "active", state("sec")
+
+
 def a_full_export():
     export_new("small", 35, size="1M")
     add_v3("small")
@@ -364,7 +373,8 @@ os.environ["STORAGED_ROOT"] = ROOT
 daemon = Daemon()
 for case in (a_file_system_below_the_export, a_server_with_two_addresses, options_that_are_not_in_effect, an_automount,
              an_automount_that_fails, a_directory_of_another_user, a_stale_mount, an_export_that_turns_read_only, a_busy_mount,
-             root_squash, names_that_another_client_has_changed, images_that_root_cannot_read, a_user_of_qemu_that_is_locked_out, a_full_export):
+             root_squash, names_that_another_client_has_changed, images_that_root_cannot_read, a_user_of_qemu_that_is_locked_out,
+             another_kind_of_security, a_full_export):
     begun = time.monotonic()
     try:
         case()

@@ -307,6 +307,13 @@ class NfsV4Alone(DaemonTest):
         for i, options in enumerate(("vers=4.2,proto=rdma,port=20049", "vers=4.2,port=20049,rdma")):
             self.listed(f"rdma{i}", options)
 
+    def test_kerberos_and_tls_are_left_to_the_kernel(self):
+        self.listed("plain", "vers=4.2,sec=sys")
+        for storage, option in ("kerberos", "sec=krb5p"), ("tls", "xprtsec=tls"):
+            self.options = "vers=4.2," + option
+            self.define(storage)
+            wait_until(lambda s=storage: "mount" in self.d.pvesm("list", s, check=False).err, "the list needs the mount")
+
     def test_a_firewall_that_drops_the_portmapper(self):
         """Its queue is full, so that it answers no more than a firewall does."""
         with socket.socket() as s:
