@@ -212,6 +212,9 @@ char *share_mount_options(const Share *s, bool has_disks, int credentials)
         strbuf_adds(&b, ",nosharesock");
         /* The locks of SMB are mandatory: those that QEMU takes would fail its own writes to the first sector. */
         strbuf_adds(&b, ",nobrl");
+        /* The kernel would keep a closed file open, and reuse it for its name even if another node has renamed it. */
+        if (has_disks)
+                strbuf_adds(&b, ",closetimeo=0");
         if (!is_proxmox())
                 add_owner(s, has_disks, &b);
         if (credentials >= 0)

@@ -49,6 +49,19 @@ class FilerStory(TargetStory):
         self.sh(f"kill {holder}")
         wait_until(lambda: not self.mounts(), "no mount", SLOW, 0.5)
 
+    def check_names_are_fresh(self, mount):
+        """Another client gives the name to a new file, just after this node has read the old one."""
+        volume, name = "nas:901/vm-901-disk-0.raw", "images/901/vm-901-disk-0.raw"
+        read = self.sh(f"""mkdir -p /run/other; {mount} /run/other; mkdir /run/other/images/901; there=/run/other/{name}; echo 0 > $there
+            for i in 1 2 3 4 5; do
+                echo $i > $there.new; pvesm activate {volume} > /dev/null
+                echo 2 > /proc/sys/vm/drop_caches; read old < {PATH}/{name}
+                mv $there $there.$i; mv $there.new $there
+                pvesm activate {volume} > /dev/null; read new < {PATH}/{name}; echo $new
+            done
+            pvesm deactivate {volume} > /dev/null; umount /run/other; rm -r {PATH}/images/901""")
+        self.assertEqual(read.split(), list("12345"))
+
     def long_list(self):
         """Proxmox VE runs qemu-img for each image; a fiftieth of them is timed here."""
         self.sh(f"""cd {PATH}/images; mkdir $(seq 1000 1249)

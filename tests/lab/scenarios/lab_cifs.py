@@ -39,8 +39,8 @@ class Alone(CifsCase):
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.library_for_guests, self.kerberos,
                    self.replaced_directory, self.chains, self.open_files_are_replaced, self.names_in_another_case, self.interrupted_replacements,
-                   self.owner_of_files, self.interrupted_mount, self.outages_under_a_writer, self.new_password, self.long_list, self.remove,
-                   self.contract_suite)
+                   self.owner_of_files, self.interrupted_mount, self.outages_under_a_writer, self.names_are_fresh, self.new_password, self.long_list,
+                   self.remove, self.contract_suite)
 
     def scan(self):
         self.assertRegex(self.sh(f"pvesm scan cifs {SERVER} {LOGIN}"), r"(?m)^vm +Disks of guests$")
@@ -66,6 +66,9 @@ class Alone(CifsCase):
         self.sh(f"echo {SERVER} samba >> /etc/hosts")
         self.check_adoption(f"PASSWD={shlex.quote(Samba.PASSWORD)} mount -t cifs -o username={Samba.USER} //samba/VM/",
                             f"\tserver {SERVER}\n\tshare vm\n")
+
+    def names_are_fresh(self):
+        self.check_names_are_fresh(f"PASSWD={shlex.quote(Samba.PASSWORD)} mount -t cifs -o nosharesock,username={Samba.USER} //{SERVER}/vm")
 
     def library_for_guests(self):
         self.samba.run(f"cd {self.samba.home}/library; mkdir -p template/iso; echo > template/iso/a.iso")

@@ -40,8 +40,8 @@ class Alone(GlusterCase):
 
     def test_story(self):
         self.steps(self.scan, self.refusals, self.other_mount_is_left_alone, self.old_mount, self.second_server_is_enough,
-                   self.outages_under_a_writer, self.whole_volume_is_away, self.dead_client, self.guest_with_a_url, self.long_list, self.remove,
-                   self.contract_suite)
+                   self.outages_under_a_writer, self.whole_volume_is_away, self.dead_client, self.guest_with_a_url, self.names_are_fresh,
+                   self.long_list, self.remove, self.contract_suite)
 
     def findings(self):
         return self.on(1, "pvesm doctor --output-format json")[1]
@@ -64,6 +64,9 @@ class Alone(GlusterCase):
         self.sh(f"{self.ADD} --dry-run")
         self.assertEqual(self.mounts(), "")
         wait_until(lambda: self.on(1, "pgrep -x glusterfs")[0] == 1, "no client is left", SLOW, 0.5)
+
+    def names_are_fresh(self):
+        self.check_names_are_fresh(f"mount -t glusterfs {FIRST}:/vm")
 
     def old_mount(self):
         self.check_adoption(f"mount -t glusterfs {SECOND}:/vm", f"\tserver {FIRST}\n\tvolume vm\n\ttransport tcp\n")
