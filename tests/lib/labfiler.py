@@ -36,13 +36,13 @@ class FilerStory(TargetStory):
         self.refused(self.ADD, r"'other' \(tmpfs\) is mounted")
         self.sh(f"umount {PATH}")
 
-    def check_adoption(self, mount, section):
+    def check_adoption(self, mount, section, state="active", reason=""):
         """The mount and its section are there before storaged knows of them."""
         self.sh(f"mkdir -p {PATH}; {mount} {PATH}")
         before, holder = self.mounts(), self.hold()
         self.sh(f"printf '\\n{self.TYPE}: nas\\n\\tpath {PATH}\\n{section}' >> /etc/pve/storage.cfg")
         wait_until(lambda: "nas" in self.sh("pvesm status"), "the new section", SLOW, 0.2)
-        self.wait_state("active")
+        self.wait_state(state, reason)
         self.sh("pvesm alloc nas 900 '' 1M; pvesm free nas:900/vm-900-disk-0.raw; pvesm remove nas")
         wait_until(lambda: "it is in use" in self.sh("cat /run/storaged.log"), "the warning", SLOW, 0.5)
         self.assertEqual(self.mounts(), before)

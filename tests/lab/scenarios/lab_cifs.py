@@ -65,7 +65,7 @@ class Alone(CifsCase):
         """By another name of the server, and with a password that storaged does not have."""
         self.sh(f"echo {SERVER} samba >> /etc/hosts")
         self.check_adoption(f"PASSWD={shlex.quote(Samba.PASSWORD)} mount -t cifs -o username={Samba.USER} //samba/VM/",
-                            f"\tserver {SERVER}\n\tshare vm\n")
+                            f"\tserver {SERVER}\n\tshare vm\n", "degraded", "lacks nobrl")
 
     def names_are_fresh(self):
         self.check_names_are_fresh(f"PASSWD={shlex.quote(Samba.PASSWORD)} mount -t cifs -o nosharesock,username={Samba.USER} //{SERVER}/vm")
