@@ -410,16 +410,27 @@ static int cephstore_try_storage(void *self, const struct storaged_identify_spec
 static int try_write(CephStore *s, STORAGED_ERR)
 {
         char path[48];
-        int r = cephfs_check(&s->fs, CEPH_SHORT_MS, err);
+        int r;
 
-        if (r < 0)
-                return r;
         CEPH_WATCH(&s->fs.cluster.watch, CEPH_SHORT_MS, "try a write");
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = ceph_mkdir(s->fs.session, path, 0700);
         if (r >= 0)
                 r = ceph_rmdir(s->fs.session, path);
         return r < 0 ? cephfs_fail(&s->fs, r, err, "create and remove a directory") : 0;
+}
+
+/* Caps with root_squash let a node in, and refuse only root's writes. */
+static int answer_trial(CephStore *s, const FencingCall *f, STORAGED_ERR)
+{
+        static const char method[] = "create a directory";
+        int r = cephfs_check(&s->fs, CEPH_SHORT_MS, err);
+
+        if (r < 0)
+                return ceph_fence_answer_trial(f, method, r);
+        r = try_write(s, err);
+        return r == -EACCES || r == -EPERM ? fencing_answer_readable(f, method, r)
+                                           : ceph_fence_answer_trial(f, method, r);
 }
 
 static int cephstore_act(const struct storaged_host *host, void *self, const char *action,
@@ -429,7 +440,7 @@ static int cephstore_act(const struct storaged_host *host, void *self, const cha
         CephStore *s = self;
 
         if (str_eq(action, "fence-try"))
-                return ceph_fence_answer_trial(&call, "create a directory", try_write(s, err));
+                return answer_trial(s, &call, err);
         if (storaged_config_get_bool(args, "keep-ceph"))
                 return error_set(err, -EOPNOTSUPP,
                                  "a node that keeps a pool of the Ceph cluster can't be cut off from its "
@@ -488,7 +499,8 @@ static const struct storaged_traits traits = {
                  STORAGED_TRAIT_TRIAL_WRITE | STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_VOLUME_LOCKS,
         .location = "{path}",
         .source = "fs-name subdir monhost",
-        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .revoke_remedy =
+                "limit the storage's Ceph user to the other side's addresses, with 'network' in its mds and osd caps",
         .health_remedy = "run `pvesm ceph health` for details",
         .cluster_id_length = 36,
 };

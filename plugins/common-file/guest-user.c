@@ -6,16 +6,18 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <sys/stat.h>
 
 #include "base/str.h"
 #include "common-file/store.h"
 #include "common-tree/tree-local.h"
 #include "common/text.h"
+#include "wire/trial.h"
 
 #define CONF_MAX (1u << 20)
 #define TRIAL_MS 10000
 
-static const struct passwd *find_user(const char *root)
+const struct passwd *filestore_find_guest_user(const char *root)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
         char name[64] = "libvirt-qemu";
@@ -28,20 +30,21 @@ static const struct passwd *find_user(const char *root)
         return getpwnam(name) ?: (strchr("+0123456789", name[0]) ? getpwuid((uid_t) strtoul(name, NULL, 10)) : NULL);
 }
 
-static bool is_denied(const FileStore *fs, const struct passwd *user, const char *rel)
+/* The mount of a trial has no path, so the directory is passed as standard input. */
+static bool is_denied(const FileStore *fs, const struct passwd *user, int dir, const char *path)
 {
-        char path[TREE_PATH_MAX], gid[16];
+        char gid[16];
         const char *argv[] = { "setpriv",       "--reuid", user->pw_name, "--regid", gid,
                                "--init-groups", "test",    "-w",          path,      NULL };
         const struct storaged_proc proc = {
-                .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = TRIAL_MS
+                .size = sizeof(proc), .argv = argv, .stdin_fd = dir, .stdout_fd = -1, .deadline_ms = TRIAL_MS
         };
         struct storaged_proc_result result = { .size = sizeof(result) };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
         (void) snprintf(gid, sizeof(gid), "%u", user->pw_gid);
-        r = store_absolute(fs, rel, path, &why) ?: fs->host->proc_run(fs->host->handle, &proc, &result, &why);
+        r = fs->host->proc_run(fs->host->handle, &proc, &result, &why);
         free(result.out);
         return r >= 0 && result.status == 1;
 }
@@ -52,6 +55,7 @@ static bool locks_out(FileStore *fs, const struct passwd *user)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(store_tmp_dropp) StoreTmp tmp = { 0 };
         AUTO(closep) int dir = -EBADF, fd = -EBADF;
+        char path[TREE_PATH_MAX];
 
         if (store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, &why) < 0)
                 return false;
@@ -65,12 +69,14 @@ static bool locks_out(FileStore *fs, const struct passwd *user)
         if (fd < 0)
                 return false;
         tmp.tree = fs->data;
-        return fchown(fd, user->pw_uid, user->pw_gid) < 0 && is_denied(fs, user, tmp.rel);
+        return fchown(fd, user->pw_uid, user->pw_gid) < 0 && store_absolute(fs, tmp.rel, path, &why) >= 0 &&
+               is_denied(fs, user, -1, path);
 }
 
 int store_check_guest_user(FileStore *fs, storaged_finding_fn fn, void *userdata)
 {
-        const struct passwd *user = fs->contents & STORAGED_CONTENT_IMAGES ? find_user(fs->host->root) : NULL;
+        const struct passwd *user =
+                fs->contents & STORAGED_CONTENT_IMAGES ? filestore_find_guest_user(fs->host->root) : NULL;
         char summary[256], action[128];
 
         if (!user || user->pw_uid == 0 || !locks_out(fs, user))
@@ -85,4 +91,29 @@ int store_check_guest_user(FileStore *fs, storaged_finding_fn fn, void *userdata
                                                          .severity = "warning",
                                                          .summary = summary,
                                                          .action = action });
+}
+
+/* A disk that moves there keeps its owner and mode if it can, and that mode may let the group write. */
+void store_try_guest_user(FileStore *fs, const char *rel, struct storaged_trial *ret)
+{
+        const struct passwd *user =
+                fs->contents & STORAGED_CONTENT_IMAGES ? filestore_find_guest_user(fs->host->root) : NULL;
+        AUTO(closep) int dir = -EBADF, fd = -EBADF;
+        char path[TREE_PATH_MAX];
+
+        if (!user || user->pw_uid == 0)
+                return;
+        dir = tree_local_openat(fs->data, "", O_PATH | O_DIRECTORY, 0);
+        fd = tree_local_openat(fs->data, rel, O_WRONLY, 0);
+        if (dir < 0 || fd < 0)
+                return;
+        if (fchown(fd, user->pw_uid, user->pw_gid) < 0)
+                (void) fchmod(fd, 0660);
+        (void) snprintf(path, sizeof(path), "/proc/self/fd/0/%s", rel);
+        if (is_denied(fs, user, dir, path))
+                (void) snprintf(
+                        ret->warning, sizeof(ret->warning),
+                        TRIAL_QEMU_DENIED
+                        ": check the mode of its directory, and export a share with no_root_squash or anonuid=%u",
+                        user->pw_uid);
 }

@@ -64,11 +64,15 @@ int filestore_try(FileStore *fs, const struct storaged_identify_spec *spec, stru
 {
         TreeSpace space = { 0 };
         int r = 0, removed = 0;
+        char rel[64];
 
         if (spec->mark == STORAGED_MARK_LOOK)
                 return filestore_mark(fs, spec, ret_mark, err);
         if (spec->mark != STORAGED_MARK_REMOVE)
                 r = mark_change(fs->data, spec->name, true);
+        (void) snprintf(rel, sizeof(rel), MARK_PREFIX "%.32s", spec->name);
+        if (r >= 0 && spec->mark == STORAGED_MARK_NONE)
+                store_try_guest_user(fs, rel, ret);
         if (spec->mark != STORAGED_MARK_WRITE || r < 0)
                 removed = mark_change(fs->data, spec->name, false);
         if (r < 0)

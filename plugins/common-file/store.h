@@ -77,6 +77,8 @@ int store_check_spelling(FileStore *fs, Tree *tree, const char *rel, const char 
 
 /* A finding if libvirt's QEMU could not open a new disk. It creates and removes an empty file. */
 int store_check_guest_user(FileStore *fs, storaged_finding_fn fn, void *userdata);
+/* Sets the trial's warning if that QEMU could not open `rel`, a file that root has just created. */
+void store_try_guest_user(FileStore *fs, const char *rel, struct storaged_trial *ret);
 
 /* --- leftovers.c */
 

@@ -3,6 +3,7 @@
 #include "nfs/nfs-fencing.h"
 
 #include <errno.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 
@@ -111,26 +112,59 @@ static bool can_read(Link *l)
         return link_stat_many(l, &st, 1) >= 0 && st.status >= 0;
 }
 
-static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
+typedef struct Access {
+        enum { ACCESS_NONE, ACCESS_MOUNT, ACCESS_READ, ACCESS_WRITE } level;
+        int refusal; /* of the write */
+} Access;
+
+static int try_access(Link *l, Access *ret, STORAGED_ERR)
 {
         char path[48];
         const LinkArgs args = { .path = path };
         int r = link_open(l, err);
 
-        if (r == -EACCES || r == -EPERM || r == -ENOENT) /* NFSv4 hides the exports that a client may not use */
-                return fencing_answer(f, true, TRIAL, "the server does not let it mount %s", l->export_path);
-        if (r < 0)
-                return r;
+        if (r < 0) /* NFSv4 hides the exports that a client may not use */
+                return r == -EACCES || r == -EPERM || r == -ENOENT ? 0 : r;
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = link_call(l, begin_mkdir, &args, NULL, NULL);
-        if (r == -EACCES || r == -EPERM || r == -EROFS)
-                return can_read(l) ? fencing_answer_readable(f, TRIAL, r)
-                                   : fencing_answer(f, true, TRIAL, "%s", strerror(-r));
+        if (r == -EACCES || r == -EPERM || r == -EROFS) {
+                *ret = (Access) { can_read(l) ? ACCESS_READ : ACCESS_MOUNT, r };
+                return 0;
+        }
         if (r >= 0)
                 r = link_call(l, begin_rmdir, &args, NULL, NULL);
         if (r < 0)
                 return error_set(err, r, "can't create and remove %s%s: %s", l->export_path, path, strerror(-r));
-        return fencing_answer(f, false, TRIAL, "accepted");
+        ret->level = ACCESS_WRITE;
+        return 0;
+}
+
+/* With root_squash, QEMU's user may get further than root. */
+static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
+{
+        AUTO(link_deinit) Link second = LINK_INIT(l->server, l->export_path);
+        Access root = { 0 }, qemu = { 0 }, best;
+        int r = try_access(l, &root, err);
+        const struct passwd *user =
+                r < 0 || root.level == ACCESS_WRITE ? NULL : filestore_find_guest_user(f->host->root);
+
+        if (user && user->pw_uid != 0) {
+                second.uid = user->pw_uid;
+                second.gid = user->pw_gid;
+                second.preferred = l->preferred ?: l->version;
+                r = try_access(&second, &qemu, err);
+        }
+        if (r < 0)
+                return r;
+        best = qemu.level > root.level ? qemu : root;
+        if (best.level == ACCESS_WRITE)
+                return fencing_answer(f, false, TRIAL, "%s",
+                                      second.uid != 0 ? "accepted from QEMU's user" : "accepted");
+        if (best.level == ACCESS_READ)
+                return fencing_answer_readable(f, TRIAL, best.refusal);
+        if (best.level == ACCESS_MOUNT)
+                return fencing_answer(f, true, TRIAL, "%s", strerror(-best.refusal));
+        return fencing_answer(f, true, TRIAL, "the server does not let it mount %s", l->export_path);
 }
 
 int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED_ERR)

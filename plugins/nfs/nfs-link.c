@@ -246,6 +246,10 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
         l->nfs = new_context(version, port, mount_port);
         if (!l->nfs)
                 return error_set(err, -ENOMEM, "out of memory");
+        if (l->uid != 0) {
+                nfs_set_uid(l->nfs, (int) l->uid);
+                nfs_set_gid(l->nfs, (int) l->gid);
+        }
         r = nfs_mount_async(l->nfs, addr->text, l->export_path, on_reply, &c) == 0 ? 0 : -EIO;
         asked_ms = wait_now_ms();
         if (r == 0)

@@ -17,6 +17,7 @@ typedef struct Link {
         Server *server;          /* borrowed */
         const char *export_path; /* borrowed */
         struct nfs_context *nfs; /* NULL: not connected */
+        uint32_t uid, gid;       /* to connect as; 0: those of this process */
         uint32_t version;        /* of the current connection, or of the last one that worked; 0: none yet */
         uint32_t preferred;      /* try it first if the options don't set a version; 0: none */
         bool lacks_v4_0;         /* the server has refused that, the only minor version of libnfs */

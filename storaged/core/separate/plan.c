@@ -207,6 +207,15 @@ static bool is_kept_by_both(const StorageConfig *s, const char *node)
                s->type->naming == STORAGED_NAMING_FILE;
 }
 
+/* Guests may write to disks where root can't leave or see a mark. */
+static bool is_in_doubt(const Core *c, const char *id, const SeparateProbe *probe)
+{
+        const StorageConfig *s = config_find(c->config, id);
+
+        return !probe_is_conclusive(probe) ||
+               (s && (s->contents & STORAGED_CONTENT_IMAGES) && probe_is_squashed(probe, storage_get_traits(s)));
+}
+
 static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -219,7 +228,7 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
         stream_make_token(mark);
         r = side_get_others(c, config_find(c->config, id), plan->node, &others, err)
                     ?: probe_storage(j, plan->node, id, "write", mark, &written, err);
-        if (r >= 0 && !probe_is_conclusive(&written) && written.code != EROFS)
+        if (r >= 0 && is_in_doubt(c, id, &written) && written.code != EROFS)
                 finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
         if (written.mark != PROBE_MARK_WRITTEN)
                 return r;
@@ -231,7 +240,7 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
                         finding_add(plan, FINDING_STORAGE_UNMARKED,
                                     "storage '%s' is not shared, but nodes '%s' and '%s' reach the same files", id,
                                     plan->node, others.items[i]);
-                else if (r >= 0 && !probe_is_conclusive(&seen))
+                else if (r >= 0 && is_in_doubt(c, id, &seen))
                         finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s' on node '%s': %s", id,
                                     others.items[i], seen.reason ?: "");
         }

@@ -74,6 +74,7 @@ const JsonField separate_probe_fields[] = {
         JSON_UINT(SeparateProbe, avail, "avail", JSON_IF(SeparateProbe, has_avail)),
         JSON_INT(SeparateProbe, code, "errno"),
         JSON_STRING(SeparateProbe, reason, "reason"),
+        JSON_STRING(SeparateProbe, warning, "warning"),
         { 0 },
 };
 
@@ -114,6 +115,7 @@ const JsonField separate_plan_fields[] = {
         JSON_STRUCTS(SeparatePlan, warnings, "warnings", finding_fields, JSON_ALWAYS),
         JSON_UINT(SeparatePlan, bytes, "bytes", JSON_ALWAYS),
         JSON_UINT(SeparatePlan, needed, "needed"),
+        JSON_BOOL(SeparatePlan, has_domains, "libvirt"),
         JSON_STRING(SeparatePlan, node, "node", JSON_REQUIRED),
         JSON_STRUCT(SeparatePlan, votes, "votes", votes_fields, JSON_IF(SeparatePlan, has_votes)),
         JSON_STRING(SeparatePlan, storage, "storage"),

@@ -205,3 +205,9 @@ bool probe_is_conclusive(const SeparateProbe *probe)
         return code == 0 || code == ENOENT || code == ENODEV || code == ENOMEDIUM || code == EACCES || code == EPERM ||
                code == EKEYREJECTED;
 }
+
+bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits)
+{
+        return probe->code == EACCES && (traits->flags & STORAGED_TRAIT_CONTENT_DIRS) &&
+               !(traits->flags & STORAGED_TRAIT_MOUNTED);
+}

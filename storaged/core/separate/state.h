@@ -5,6 +5,7 @@
  * api/routes/separate.answers. A zeroed struct is empty, texts that are not known are NULL, and `rest` keeps the
  * members that another release has written.
  */
+#include "core/config/traits.h"
 #include "core/job/steps.h"
 #include "core/separate/separate.h"
 #include "wire/json-struct.h"
@@ -119,9 +120,10 @@ typedef struct SeparatePlan {
         SeparateStorages storages;
         StrList ha, replication;
         VEC(SeparateFinding) blockers, warnings;
-        uint64_t bytes;  /* to move or copy */
-        uint64_t needed; /* for those on the target; 0: the node has not said */
-        bool has_votes;  /* without them, the cluster was in no state to be asked any further */
+        uint64_t bytes;   /* to move or copy */
+        uint64_t needed;  /* for those on the target; 0: the node has not said */
+        bool has_domains; /* disks of libvirt's guests are among them */
+        bool has_votes;   /* without them, the cluster was in no state to be asked any further */
         SeparateVotes votes;
         char *storage, *type; /* of the target */
         bool has_avail, has_estimate;
@@ -137,7 +139,7 @@ typedef struct SeparateProbe {
         bool has_avail;
         uint64_t avail;
         int64_t code; /* a positive errno */
-        char *reason;
+        char *reason, *warning;
 } SeparateProbe;
 
 /* --- the journal */
@@ -295,6 +297,8 @@ const SeparateStorage *separate_storages_find(const SeparateStorages *rows, cons
 bool probe_is_same(const SeparateProbe *written, const SeparateProbe *seen);
 /* Whether it has succeeded or was refused. Any other failure, such as a timeout, proves nothing. */
 bool probe_is_conclusive(const SeparateProbe *probe);
+/* Whether root was denied a directory that the node has mounted by itself. Other users may still get in. */
+bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits);
 
 /* --- state-json.c */
 

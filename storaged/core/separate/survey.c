@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "base/mounts.h"
+#include "core/guest/ceph-login.h"
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
 #include "core/move/plan.h"
@@ -210,6 +211,7 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
         row.is_live = check_users(v, &row);
         if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
                 return error_oom(err);
+        v->plan.has_domains |= g && is_disk(listed) && g->owner == GUEST_LIBVIRT;
         v->plan.bytes += g ? row.size : 0;
         v->plan.needed += row.action == ACTION_COPY ? row.size : 0;
         row = (SeparateVolume) { 0 };
@@ -491,6 +493,8 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         if (r < 0)
                 return r;
         check_needs(v.core, &v.here, &v.plan);
+        if (v.target && v.plan.has_domains && job_ceph_login_check(j, v.target->id, err) < 0)
+                finding_add(&v.plan, FINDING_TARGET_UNREACHABLE, "%s", err->text);
         JSON_EACH (volid, json_get(args, "copies"))
                 volumes_check_copy(j, &v.here, json_object_get_string(volid) ?: "", &v.plan);
         r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);

@@ -8,6 +8,7 @@
 #include "core/san/vg.h"
 #include "core/separate/parts.h"
 #include "core/storage/dry-run.h"
+#include "wire/trial.h"
 #include "wire/volname.h"
 
 #define DEFAULT_CONTENTS \
@@ -171,6 +172,8 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
 
         if (r < 0)
                 return r;
+        if (!probe.reason && plan->has_domains && str_skip(probe.warning ?: "", TRIAL_QEMU_DENIED))
+                probe.reason = TAKE(probe.warning);
         if (probe.reason)
                 finding_add(plan, FINDING_TARGET_UNREACHABLE, "node '%s' can't use storage '%s': %s", node, id,
                             probe.reason);

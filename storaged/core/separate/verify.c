@@ -12,6 +12,7 @@
 #include "core/storage/storage.h"
 
 #define PROBE_TIMEOUT_USEC (60 * USEC_PER_SEC)
+#define ONLY_ROOT "only root was refused, and QEMU's user may still write"
 
 typedef struct Trial {
         Separation *s;
@@ -79,8 +80,7 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
         if (is_owner && proof.can_read && is_read_enough(j, t))
                 return note(t, node, "read", "the storage is read-only", true, NULL, err);
         if (!is_owner && proof.can_read && !proof.is_read_only) /* as with root_squash */
-                return note(t, node, proof.method, "only root was refused, and QEMU's user may still write", false,
-                            NULL, err);
+                return note(t, node, proof.method, ONLY_ROOT, false, NULL, err);
         return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
 }
 
@@ -95,6 +95,8 @@ static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, str
                 return r;
         if (!probe_is_conclusive(&seen))
                 return note_doubt(t, node, tried, seen.reason, err);
+        if (!is_owner && probe_is_squashed(&seen, t->traits))
+                return note(t, node, tried, ONLY_ROOT, false, NULL, err);
         return note(t, node, tried,
                     is_same          ? "found"
                     : seen.code != 0 ? seen.reason

@@ -23,6 +23,7 @@
 #include "core/storage/dry-run-result.h"
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
+#include "wire/trial.h"
 
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define NO_ID "new-storage"
@@ -358,7 +359,8 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
                     (has_worked(t, a) &&
                      (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
                         return error_set(err, -ENOMEM, "out of memory");
-                if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0])
+                if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0] &&
+                    !str_skip(json_get_string(row, "warning") ?: "", TRIAL_QEMU_DENIED))
                         (void) json_add_string(row, "warning", t->sharing.warning);
                 warn_of_twin(t, row);
                 message_code_annotate(row, "warning");

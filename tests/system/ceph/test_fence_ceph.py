@@ -144,6 +144,17 @@ class FileSystem(Base):
         Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring").write_text(self.admin_keyring())
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2, "files") == "accepted", "n2 writes")
+        self.limit_by_caps()
+
+    def limit_by_caps(self):
+        """As a separation asks for, if the node keeps a pool."""
+        def trial(mds):
+            self.mon("auth caps", entity="client.files", caps=["mon", "allow r", "mds", mds, "osd", "allow rw tag cephfs data=cephfs" + only_n1])
+            answer = self.step(self.n2, "fence-try", "files")
+            return answer["refused"], answer.get("readable", 0)
+        only_n1 = " network 10.77.1.1/32"
+        self.assertEqual([trial(mds) for mds in ("allow rw", "allow rw root_squash", "allow rw" + only_n1)], [(0, 0), (1, 1), (1, 0)])
+        self.assertEqual(self.trial(self.n1, "files"), "accepted")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """pvesm separate: each finding of the plan, the order of the commands, abort, and the whole way."""
 import contextlib
+import errno
 import json
 import os
 import pathlib
@@ -13,6 +14,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import clusterfs_is_possible
 from fencecase import SERVER
+from hangfs import HangFs
 from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest
 from separating import PATIENCE, TARGET, SeparateTest, options
@@ -465,7 +467,7 @@ class UnknownType(SeparateTest):
 
 @needs_program("ganesha.nfsd")
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
-class ReadOnlyExport(SeparateTest):
+class Exports(SeparateTest):
     n_nodes = 2
 
     def setUp(self):
@@ -474,18 +476,38 @@ class ReadOnlyExport(SeparateTest):
         self.port = json.loads(run(SERVER, "start", "--dir", filer).out)["port"]
         super().setUp()
         run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
-        conf = pathlib.Path(filer, "ganesha.conf")
-        conf.write_text(conf.read_text().replace("Access_Type = RW", "Access_Type = RO"))
-        run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", f"{filer}/ganesha.pid", "unfence-export", "n2", "10.77.0.2", "/x")  # reloads
+        self.filer = pathlib.Path(filer)
 
-    def test_owners_of_a_read_only_library_only_have_to_read(self):
+    def detach_from(self, export, old, new):
+        conf = self.filer / "ganesha.conf"
+        conf.write_text(conf.read_text().replace(old, new))
+        run(f"{REPO}/dist/storaged-export-ganesha", "--pid-file", self.filer / "ganesha.pid", "unfence-export", "n2", "10.77.0.2", "/x")  # reloads
         self.begin()
         for phase in "prepare", "move", "detach":
             self.separate(phase)
         self.revoke()
         with open(self.first.d.config, "a", encoding="ascii") as f:
-            f.write(f"nfs: isos\n\tserver 10.77.0.254\n\texport /x\n\tpath /mnt/pve/isos\n\toptions vers=4,port={self.port}\n\tnodes n1\n")
+            f.write(f"nfs: isos\n\tserver 10.77.0.254\n\texport {export}\n\tpath /mnt/pve/isos\n\toptions vers=4,port={self.port}\n\tnodes n1\n")
         wait_until(lambda: "isos" in self.storages(self.node), "n2 knows the storage")
+
+    def test_a_squashed_root_proves_nothing(self):
+        """Only QEMU's user gets as far as the storage's directory."""
+        run("install", "-d", "-o", "daemon", "-m", "700", self.filer / "x/x", self.filer / "x/x/vms")
+        self.detach_from("/x/vms", "No_Root_Squash", "Root_Squash")
+        for n in self.nodes:
+            n.path("etc/libvirt").mkdir()
+            n.path("etc/libvirt/qemu.conf").write_text('user = "daemon"\n')
+        self.assertRegex(self.refuses("verify", "accepted from QEMU's user").out, r"(?s)isos +cluster +n1 +works.*isos +node +n2 +FAILED")
+        self.first.d.pvesm("set", "isos", "--disable", "1", "--force")
+        self.node.path("mnt/pve/sh").rmdir()
+        with contextlib.closing(HangFs(str(self.node.path("mnt/pve/sh")))) as mount:
+            mount.error = errno.EACCES
+            self.refuses("verify", "only root was refused")
+            self.first.d.pvesm("set", "sh", "--shared", "0", "--delete", "nodes", "--force")
+            self.refuses("verify", "Permission denied")
+
+    def test_owners_of_a_read_only_library_only_have_to_read(self):
+        self.detach_from("/x", "Access_Type = RW", "Access_Type = RO")
         self.refuses("verify", "--disable 1")  # it is meant for disks
         self.first.d.pvesm("set", "isos", "--content", "iso", "--force")
         self.assertRegex(self.separate("verify").out, r"(?s)isos +cluster +n1 +works +read.*isos +node +n2 +refused")

@@ -76,6 +76,16 @@ class WithLibvirt(SeparateTest):
         self.virsh("db", "start")
         self.put(3)
 
+    def try_a_target_for_root_only(self):
+        conf, folder = self.node.path("etc/libvirt/qemu.conf"), self.node.path("mnt/pve/solo")
+        before = conf.read_text()
+        conf.write_text('user = "daemon"\n')
+        folder.mkdir(0o700)
+        self.assertIn("QEMU's user can't open", str(self.plan()["blockers"]))
+        folder.chmod(0o755)
+        self.assertNotIn("QEMU's user", str(self.plan()["blockers"]))
+        conf.write_text(before)
+
     def lock_qemu_out(self):
         """Root can still open the copy."""
         self.virsh("db", "destroy")
@@ -91,6 +101,7 @@ class WithLibvirt(SeparateTest):
 
     def test_the_guests_of_both_sides_start_with_their_data(self):
         self.define_domain(self.node, "gold", self.gold)
+        self.try_a_target_for_root_only()
         self.move()
         self.separate("detach")
         self.revoke()
