@@ -188,6 +188,16 @@ bool need_is_on(const Need *n, const char *volid)
         return !n->volid && n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
 }
 
+bool need_names_storage(const Need *n, const char *storage)
+{
+        if (n->volid || n->role != NEED_UNKNOWN || !n->path)
+                return volid_is_on(n->volid, storage);
+        for (const char *at = n->path; *at; at++)
+                if ((at == n->path || strchr(GUEST_WORD_ENDS, at[-1])) && volid_is_on(at, storage))
+                        return true;
+        return false;
+}
+
 bool file_is_snapshot_of(const char *name, const char *volume_name)
 {
         const char *rest = str_skip(name, "snap-"), *lv = str_skip(name, "snap_");

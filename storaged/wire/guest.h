@@ -132,6 +132,8 @@ bool need_rules_out_chains(const Guest *g, const Need *n);
 bool need_has_id(const Need *n, const char *volid);
 /* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */
 bool need_is_on(const Need *n, const char *volid);
+/* Whether it has an id on that storage, or is not understood and mentions one. */
+bool need_names_storage(const Need *n, const char *storage);
 /* Whether it is one of the snapshot files that are deleted with the volume. */
 bool need_is_on_snapshot_of(const Need *n, const char *volid);
 /* Whether the guest has a snapshot's file in place of a volume, as after `virsh blockcommit` without --shallow. */

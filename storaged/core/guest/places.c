@@ -12,10 +12,15 @@
 #define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
 
 static const JsonField place_fields[] = {
-        JSON_STRING(Place, storage, "storage"), JSON_STRING(Place, dir, "dir"),
-        JSON_STRING(Place, prefix, "prefix"),   JSON_STRINGS(Place, hints, "hints"),
-        JSON_BOOL(Place, is_flat, "flat"),      JSON_BOOL(Place, is_strict, "strict"),
-        JSON_BOOL(Place, is_remote, "remote"),  { 0 },
+        JSON_STRING(Place, storage, "storage"),
+        JSON_STRING(Place, dir, "dir"),
+        JSON_STRING(Place, prefix, "prefix"),
+        JSON_STRINGS(Place, hints, "hints"),
+        JSON_BOOL(Place, is_flat, "flat"),
+        JSON_BOOL(Place, is_strict, "strict"),
+        JSON_BOOL(Place, is_remote, "remote"),
+        JSON_BOOL(Place, is_whole, "whole"),
+        { 0 },
 };
 
 static const JsonField places_fields[] = {
@@ -175,6 +180,19 @@ int places_collect(const Core *c, const char *volid, Places *ret)
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
                 r = add_storage(c, ret, c->config->storages[i]);
         return r;
+}
+
+int places_add_whole(const Core *c, const StorageConfig *s, Places *places)
+{
+        const char *path = storage_config_get(s, "path");
+        AUTO(freep) char *top = NULL;
+
+        if (!path)
+                return 0;
+        if (paths_of_storage(&c->paths, path, &top) < 0 || add_place(places, s, top, NULL, false) < 0)
+                return -ENOMEM;
+        places->all.items[places->all.n - 1].is_whole = true;
+        return 0;
 }
 
 json_object *places_make_args(const Core *c)

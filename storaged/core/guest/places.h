@@ -12,6 +12,7 @@ typedef struct Place {
         bool is_flat;   /* it has no subdirectories for guests */
         bool is_strict; /* a file without a valid name is left to the place for loose files */
         bool is_remote; /* it is not touched, because it may hang */
+        bool is_whole;  /* it has `dir` itself and all that is below it, volume or not */
 } Place;
 
 typedef struct Places {
@@ -25,6 +26,8 @@ void places_deinit(Places *p);
 int places_collect(const Core *c, const char *volid, Places *ret);
 /* Those of all nodes, as `config` defines them. 0 or -ENOMEM. */
 int places_collect_all(const Core *c, const struct Config *config, Places *ret);
+/* Adds the storage's whole directory, if it has one. Of an id found there, only the storage counts. 0 or -ENOMEM. */
+int places_add_whole(const Core *c, const struct StorageConfig *s, Places *places);
 /*
  * Adds the place of a storage whose plugin declares no traits, if its properties don't show one. That plugin is asked
  * for the path of a volume. `subject` is the storage or one of its volumes.

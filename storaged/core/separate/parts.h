@@ -84,13 +84,11 @@ work_fn ready_work;
 
 /* Whether the volume goes along with the guest: one of its own, or a snippet. */
 bool survey_guest_has(const Guest *g, const char *volid);
-/* The cluster's storage that it is on, or NULL. */
-const StorageConfig *survey_find_storage(const Core *c, const Need *n);
 work_fn survey_work;
 
 /* --- reach.c */
 
-/* Adds a blocker for each of the guests' other needs that a cut-off would reach. */
+/* Adds a blocker for each of the guests' needs that a cut-off would reach, unless the plan takes it along. */
 int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
 
 /* --- target.c: the dedicated storage */

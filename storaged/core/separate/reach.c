@@ -1,17 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the node's guests would lose with the cluster's storages, although they know it by another name: a storage of
+ * What the node's guests would lose with the cluster's storages, even if they know it by another name: a storage of
  * the node may lie inside a shared export, and Ceph's blocklist closes all pools.
  */
 #include "core/config/ceph-path.h"
 #include "core/guest/places.h"
 #include "core/separate/parts.h"
 #include "wire/qemu-args.h"
+#include "wire/volname.h"
 
 static const StorageConfig *get_storage(const Core *c, const char *volid)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (volid_is_on(volid, c->config->storages[i]->id))
+                        return c->config->storages[i];
+        return NULL;
+}
+
+/* The cluster's storage that it names by its id, or NULL. */
+static const StorageConfig *find_named(const Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (side_is_cluster(c->config->storages[i], c->node) &&
+                    need_names_storage(n, c->config->storages[i]->id))
                         return c->config->storages[i];
         return NULL;
 }
@@ -35,11 +46,12 @@ static bool is_hit(const StorageConfig *shared, const StorageConfig *own, const 
 
 static const StorageConfig *find_hit(const Core *c, const Need *n, const char *name, const Need *location)
 {
-        const StorageConfig *own = get_storage(c, n->volid);
+        const StorageConfig *own = get_storage(c, n->volid), *found = get_storage(c, location->volid);
         AUTO_JSON *file = NULL;
 
-        if (location->volid && !is_ceph(own)) /* two Ceph clusters may have the same pool */
-                return get_storage(c, location->volid);
+        /* Two Ceph clusters may have the same pool, and storages of different nodes the same path. */
+        if (found && !is_ceph(own) && (!own || side_lists(found, c->node)))
+                return found;
         (void) qemu_file_parse(name, &file);
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
@@ -66,6 +78,9 @@ static int collect_shared_places(const Core *c, Places *ret)
         VEC_EACH (p, &all.all)
                 if (r >= 0 && is_left(c, config_find(c->config, p->storage)) && (r = VEC_PUSH(&ret->all, *p)) >= 0)
                         *p = (Place) { 0 };
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
+                if (is_left(c, c->config->storages[i]))
+                        r = places_add_whole(c, c->config->storages[i], ret);
         return r;
 }
 
@@ -74,7 +89,7 @@ static int list_names(Job *j, const Inventory *guests, StrList *ret, struct stor
 {
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_NEED (n, g) {
-                        const bool is_plain = survey_find_storage(job_get_core(j), n);
+                        const bool is_plain = find_named(job_get_core(j), n);
                         AUTO(freep) char *path = NULL;
 
                         if (!is_plain && n->volid && !n->path &&
@@ -84,6 +99,61 @@ static int list_names(Job *j, const Inventory *guests, StrList *ret, struct stor
                                 return error_oom(err);
                 }
         return job_check_stop(j, err);
+}
+
+static bool is_taken_along(const SeparatePlan *plan, const Need *n)
+{
+        VEC_EACH (row, &plan->volumes)
+                if (n->volid && row->action != ACTION_STAY && volid_is_same(row->volid, n->volid))
+                        return true;
+        return false;
+}
+
+/* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
+static bool follows_another(const SeparatePlan *plan, const Guest *g, const Need *n)
+{
+        if (n->role == NEED_BACKING && n->is_configured && !n->path)
+                return true; /* the template in the id of a linked clone */
+        GUEST_EACH_NEED (other, g) {
+                if (other == n || !other->volid)
+                        continue;
+                if (n->role == NEED_BACKING && other->role != NEED_BACKING && str_eq(other->slot, n->slot) &&
+                    is_taken_along(plan, other))
+                        return true;
+                if (n->role == NEED_FILE && other->role != NEED_FILE &&
+                    (need_is_on(n, other->volid) || need_is_on_snapshot_of(n, other->volid)))
+                        return true;
+        }
+        return false;
+}
+
+static bool can_be_switched(const Guest *g, const Need *n)
+{
+        if (n->role == NEED_MEDIUM && g->owner == GUEST_LIBVIRT)
+                return true;
+        return !n->pinned && (n->role == NEED_MEDIUM || n->role == NEED_HOOK || n->role == NEED_SNIPPET ||
+                              need_get_formats(g, n) != 0);
+}
+
+static void check_need(const Core *c, const Guest *g, const Need *n, const char *name, const Need *location,
+                       SeparatePlan *plan)
+{
+        const StorageConfig *s = *name ? find_hit(c, n, name, location) : find_named(c, n);
+        const bool is_listed = is_taken_along(plan, n);
+
+        if (!s || follows_another(plan, g, n))
+                return;
+        if (is_listed && g->pinned)
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->pinned);
+        if (*name && (n->volid || !location->volid))
+                finding_add(plan, FINDING_GUEST_FILE,
+                            "guest %s may lose '%s' when the node is cut off from storage '%s'", g->id,
+                            n->volid ?: n->path, s->id);
+        else if (!is_listed || !can_be_switched(g, n))
+                finding_add(plan, FINDING_GUEST_FILE,
+                            "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s", g->id,
+                            n->volid ?: n->path, *n->slot ? n->slot : need_role_to_string(n->role), s->id,
+                            n->pinned ? ": " : "", n->pinned ?: "");
 }
 
 int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
@@ -101,13 +171,7 @@ int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct stor
                 return r;
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_NEED (n, g) {
-                        const StorageConfig *s =
-                                *names.items[i] ? find_hit(c, n, names.items[i], &found.items[i]) : NULL;
-
-                        if (s)
-                                finding_add(plan, FINDING_GUEST_FILE,
-                                            "guest %s may lose '%s' when the node is cut off from storage '%s'", g->id,
-                                            n->volid ?: n->path, s->id);
+                        check_need(c, g, n, names.items[i], &found.items[i], plan);
                         i++;
                 }
         return 0;

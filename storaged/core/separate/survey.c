@@ -5,7 +5,6 @@
  */
 #include <sys/param.h>
 
-#include "base/mounts.h"
 #include "core/guest/ceph-login.h"
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
@@ -289,104 +288,6 @@ static int add_storage(Job *j, Survey *v, struct storaged_error *err)
         return r < 0 ? r : job_aside(j, check_leases, v, err);
 }
 
-/* --- whatever a guest needs from a shared storage must be in the plan, under a name that can be changed */
-
-static bool is_below(const char *path, const char *dir)
-{
-        const char *rest = path && dir ? str_skip(path, dir) : NULL;
-
-        return rest && (!*rest || *rest == '/' || str_ends_with(dir, "/"));
-}
-
-/* A cut-off also reaches the node's other mounts of that export. */
-static bool is_mounted_below(const char *path, const char *dir)
-{
-        AUTO(strlist_deinit) StrList aliases = STRLIST_INIT;
-
-        if (path && path[0] == '/' && mounts_list_aliases(path, &aliases) < 0)
-                return true;
-        VEC_EACH (alias, &aliases)
-                if (is_below(*alias, dir))
-                        return true;
-        return is_below(path, dir);
-}
-
-/* Also files there that are no volumes, such as a container's bind mount. */
-static bool is_on_storage(const Core *c, const Need *n, const StorageConfig *s)
-{
-        AUTO(freep) char *dir = NULL;
-        const char *path = storage_config_get(s, "path"), *word = n->path ? strstr(n->path, s->id) : NULL;
-
-        if (n->volid)
-                return volid_is_on(n->volid, s->id);
-        if (n->role == NEED_UNKNOWN && word && word[strlen(s->id)] == ':' &&
-            (word == n->path || strchr(GUEST_WORD_ENDS, word[-1])))
-                return true;
-        return path && (is_below(n->path, path) || paths_of_storage(&c->paths, path, &dir) < 0 ||
-                        is_mounted_below(n->path, dir));
-}
-
-const StorageConfig *survey_find_storage(const Core *c, const Need *n)
-{
-        for (size_t i = 0; i < c->config->n_storages; i++)
-                if (side_is_cluster(c->config->storages[i], c->node) && is_on_storage(c, n, c->config->storages[i]))
-                        return c->config->storages[i];
-        return NULL;
-}
-
-static bool is_taken_along(const SeparatePlan *plan, const Need *n)
-{
-        VEC_EACH (row, &plan->volumes)
-                if (n->volid && row->action != ACTION_STAY && volid_is_same(row->volid, n->volid))
-                        return true;
-        return false;
-}
-
-/* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
-static bool follows_another(const SeparatePlan *plan, const Guest *g, const Need *n)
-{
-        if (n->role == NEED_BACKING && n->is_configured && !n->path)
-                return true; /* the template in the id of a linked clone */
-        GUEST_EACH_NEED (other, g) {
-                if (other == n || !other->volid)
-                        continue;
-                if (n->role == NEED_BACKING && other->role != NEED_BACKING && str_eq(other->slot, n->slot) &&
-                    is_taken_along(plan, other))
-                        return true;
-                if (n->role == NEED_FILE && other->role != NEED_FILE &&
-                    (need_is_on(n, other->volid) || need_is_on_snapshot_of(n, other->volid)))
-                        return true;
-        }
-        return false;
-}
-
-static bool can_be_switched(const Guest *g, const Need *n)
-{
-        if (n->role == NEED_MEDIUM && g->owner == GUEST_LIBVIRT)
-                return true;
-        return !n->pinned && (n->role == NEED_MEDIUM || is_snippet(n->role) || need_get_formats(g, n) != 0);
-}
-
-static void check_needs(const Core *c, const Inventory *guests, SeparatePlan *plan)
-{
-        INVENTORY_EACH (g, guests)
-                GUEST_EACH_NEED (n, g) {
-                        const StorageConfig *s = survey_find_storage(c, n);
-                        bool is_listed = s && is_taken_along(plan, n);
-
-                        if (!s || follows_another(plan, g, n))
-                                continue;
-                        if (is_listed && g->pinned)
-                                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->pinned);
-                        if (!is_listed || !can_be_switched(g, n))
-                                finding_add(
-                                        plan, FINDING_GUEST_FILE,
-                                        "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s",
-                                        g->id, n->volid ?: n->path, *n->slot ? n->slot : need_role_to_string(n->role),
-                                        s->id, n->pinned ? ": " : "", n->pinned ?: "");
-                }
-}
-
 /* --- the node */
 
 static int check_tickets(Core *c, void *plan, struct storaged_error *err)
@@ -492,7 +393,6 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         }
         if (r < 0)
                 return r;
-        check_needs(v.core, &v.here, &v.plan);
         if (v.target && v.plan.has_domains && job_ceph_login_check(j, v.target->id, err) < 0)
                 finding_add(&v.plan, FINDING_TARGET_UNREACHABLE, "%s", err->text);
         JSON_EACH (volid, json_get(args, "copies"))

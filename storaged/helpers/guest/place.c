@@ -251,6 +251,8 @@ static const char *match(json_object *place, const char *path, bool is_resolved)
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = skip_dir(path, real ?: dir);
+        if (json_get_bool(place, "whole", false))
+                return rest || str_eq(path, real ?: dir) ? "any" : NULL;
         if (!rest || (strstr(rest - 1, "/.") && !is_for_loose_files(place)) || strstr(rest - 1, "//") ||
             (is_flat && strchr(rest, '/')))
                 return NULL;
@@ -396,6 +398,15 @@ static int collect_by_mounts(json_object *places, const char *real, json_object 
         return r;
 }
 
+/* Such a place also has the files that are missing, or whose mount hangs. */
+static bool has_whole_place(json_object *places)
+{
+        JSON_EACH (place, places)
+                if (json_get_bool(place, "whole", false))
+                        return true;
+        return false;
+}
+
 int place_find(json_object *places, const char *name, json_object *volids)
 {
         AUTO(strlist_deinit) StrList real = STRLIST_INIT;
@@ -415,7 +426,8 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
                 r = collect_by_mounts(places, real.items[0], volids);
         if (r == 0 && real.n == 0 && path_is_local(path) && !path_is_device(path))
-                r = collect_loose(places, layer_skip_detour(path), true, volids);
+                r = has_whole_place(places) ? collect_by_mounts(places, layer_skip_detour(path), volids)
+                                            : collect_loose(places, layer_skip_detour(path), true, volids);
         return r < 0 ? r : 0;
 }
 

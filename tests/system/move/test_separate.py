@@ -143,6 +143,9 @@ class Plan(SeparateTest):
                 self.blocks("GUEST_FILE", text)
         with self.file(f"nodes/{self.node.name}/lxc/102.conf", f"mp0: {share}/data,mp=/data\n"):
             self.blocks("GUEST_FILE", "/data' (mp0)")
+        self.node.path("linked").symlink_to(share)
+        with self.file(f"nodes/{self.node.name}/lxc/102.conf", f"mp0: {self.node.path('linked')},mp=/data\n"):
+            self.blocks("GUEST_FILE", "/linked' (mp0)")
         overlay = d.alloc("local", 101, format="qcow2")
         run("qemu-img", "rebase", "-u", "-F", "raw", "-b", d.path("sh:555/vm-555-disk-0.raw"), d.path(overlay))
         with self.file(self.conf(101), f"scsi1: {overlay}\n"):
