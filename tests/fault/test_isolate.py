@@ -152,6 +152,31 @@ class Two(Isolate):
         self.assertEqual([n.path("etc/pve/written-alone").exists() for n in self.nodes], [False, False])
         self.assertEqual((self.node.enabled, self.node.masked), (self.first.enabled, set()))
 
+    def test_node_joins_again_before_its_last_step(self):
+        self.prepare()
+        self.first.path(OURS + "fencing/state.json").write_text('{"version": 1, "nodes": {"n2": {"state": "separated", "storages": {}}}}')
+        self.cli_refused(self.first.d.pvesm("unfence", "n2", check=False), text="is being separated")
+        self.restart(self.node, {"STORAGED_FAULTS": "separate.node-storages.before=error:5"})
+        self.wait_cluster(self.nodes)
+        self.separate("isolate")
+        wait_until(lambda: self.status(self.node)["state"] == "failed", "the node's step has failed", PATIENCE, 0.1)
+        self.cli_refused(self.first.d.pvesm("unfence", "n2", check=False), text="cut off by a separation")
+        journal, disk = self.node.path("var/lib/storaged/separate.json"), self.disk(102)
+        unfinished = journal.read_text()
+        self.conf(102).unlink()
+        self.wait_renewed(self.rest)
+        self.first.d.pvesm("add", "dir", "solo", "--path", "/mnt/pve/other", "--nodes", "n2")
+        self.pvecm_refused(self.node, f"add --token {self.first.token()}", "would lose storage 'solo'")
+        self.first.d.pvesm("remove", "solo")
+        self.first.d.pvesm("add", "dir", "solo", "--path", "/mnt/pve/solo", "--nodes", "n2")
+        self.node.pvecm("add", "--token", self.first.token())
+        self.assertEqual((journal.exists(), self.node.d.volids("solo")), (False, [disk]))
+        self.first.d.pvesm("unfence", "n2")
+        journal.write_text(unfinished)  # as after a join by Proxmox VE
+        self.restart(self.node)
+        wait_until(lambda: json.loads(journal.read_text())["state"] == "done", "the node has run its step", PATIENCE, 0.1)
+        self.assertEqual(self.storages(self.node), {"sh": None, "solo": "n2"})
+
     def test_removed_node_cannot_rejoin(self):
         self.prepare()
         self.fail_to_leave()

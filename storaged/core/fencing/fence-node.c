@@ -333,13 +333,25 @@ static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind,
 
 /* --- unfence */
 
-static int check_rebooted(const Roster *roster, const char *node, struct storaged_error *err)
+/* A separated node has released the storages itself, so it needs no reboot: it only has to be a member again. */
+static int check_rejoined(Job *j, const Roster *roster, const char *node, struct storaged_error *err)
 {
-        if (!fenced_has(roster->fenced, node))
+        AUTO_JSON *journal = NULL;
+        int r;
+
+        if (!strlist_has(&roster->nodes, node))
                 return error_set(err, -EBUSY,
                                  "node '%s' was cut off by a separation: use --force only if it can no longer "
                                  "reach the storages",
                                  node);
+        r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
+        if (journal && !str_eq(json_get_string(journal, "state"), "done"))
+                return error_set(err, -EBUSY, "node '%s' is being separated: finish or abort that first", node);
+        return r;
+}
+
+static int check_rebooted(const Roster *roster, const char *node, struct storaged_error *err)
+{
         if (fenced_has_rebooted(roster->fenced, node, roster_get_text(roster, node, "boot")))
                 return 0;
         return error_set(err, -EBUSY,
@@ -578,7 +590,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         }
         if (f->work < FENCE_NODE_UNDO)
                 return fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
-        r = f->work == FENCE_NODE_UNDO && json_get(roster.fenced, f->node) ? check_rebooted(&roster, f->node, err) : 0;
+        if (f->work == FENCE_NODE_UNDO && json_get(roster.fenced, f->node))
+                r = fenced_has(roster.fenced, f->node) ? check_rebooted(&roster, f->node, err)
+                                                       : check_rejoined(j, &roster, f->node, err);
         return r < 0 ? r : unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
 }
 

@@ -66,15 +66,36 @@ static int renew_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* A node whose libvirt has no secrets starts no job. */
-static void on_event(Core *c, const DutyEvent *e)
+static bool has_secrets(const Core *c)
 {
         AUTO(strlist_deinit) StrList secrets = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
 
+        return str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) >= 0 && fs_list_dir(dir, &secrets) >= 0 &&
+               secrets.n > 0;
+}
+
+int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
+        AUTO_JSON *args = TEXTS("storage", storage), *users = NULL;
+        int r;
+
+        if (!s || !s->type || s->type->naming != STORAGED_NAMING_RBD || !has_secrets(job_get_core(j)))
+                return 0;
+        r = args ? job_agent(j, AGENT_LIBVIRT, "ceph-forget", NULL, args, &users, err) : error_oom(err);
+        JSON_EACH (name, users)
+                job_log(j,
+                        "warning: guest %s still uses libvirt's secret storaged-%s: give it a key of its own, and "
+                        "remove that secret",
+                        json_object_get_string(name), storage);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
         (void) e;
-        if (str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) >= 0 && fs_list_dir(dir, &secrets) >= 0 &&
-            secrets.n > 0)
+        if (has_secrets(c))
                 duty_want(c, &ceph_login_duty, 0);
 }
 

@@ -76,19 +76,6 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
         return str_printf(&path, "%s/%s", dir, name) < 0 ? error_oom(err) : job_member_remove_dir(j, path, err);
 }
 
-/* The record with that name, with all that is below it. `name` NULL: all of that kind. */
-static int remove_records(Job *j, enum record_kind kind, const char *name, struct storaged_error *err)
-{
-        const Paths *p = &job_get_core(j)->paths;
-        AUTO(freep) char *path = NULL;
-        int r = !name && strchr(record_kinds[kind].path, '*') ? record_directory(p, kind, &path)
-                                                              : record_path(p, kind, name, &path);
-
-        if (r < 0)
-                return r == -EINVAL ? error_set(err, r, "invalid name '%s' of a record", name) : error_oom(err);
-        return job_member_remove_dir(j, path + strlen(p->root), err);
-}
-
 static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -160,7 +147,7 @@ static int forget_node(Job *j, const char *node, struct storaged_error *err)
         int r = drop_ssh_key(j, node, err) ?: forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err);
 
         if (r >= 0)
-                r = remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
+                r = job_member_remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
@@ -183,11 +170,11 @@ static int drop_records_of(Job *j, enum record_kind kind, const char *storage, s
         int r;
 
         if (!(record_kinds[kind].flags & RECORD_BY_VOLUME))
-                return remove_records(j, kind, storage, err);
+                return job_member_remove_records(j, kind, storage, err);
         r = job_aside(j, list_names, &(Listing) { kind, &names }, err);
         VEC_EACH (name, &names)
                 if (r >= 0 && str_skip(str_skip(*name, storage) ?: "", "%3A"))
-                        r = remove_records(j, kind, *name, err);
+                        r = job_member_remove_records(j, kind, *name, err);
         return r;
 }
 
@@ -208,7 +195,7 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
                         return error_oom(err);
         }
         for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
-                if (record_kinds[kind].place == RECORD_IN_CLUSTER && (record_kinds[kind].flags & RECORD_WITH_STORAGE))
+                if (record_kinds[kind].leave == LEAVE_WITH_STORAGE)
                         VEC_EACH (name, &names)
                                 r = r < 0 ? r : drop_records_of(j, kind, *name, err);
         return r;
@@ -238,11 +225,12 @@ static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = remove_records(j, RECORD_LOCAL_ISOLATION, NULL, err); /* first: without it, the node can't rejoin */
+        int r = job_member_remove_records(j, RECORD_LOCAL_ISOLATION, NULL,
+                                          err); /* first: without it, the node can't rejoin */
 
         for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
-                if (record_kinds[kind].flags & RECORD_CLUSTER_ONLY)
-                        r = remove_records(j, kind, NULL, err);
+                if (record_kinds[kind].leave == LEAVE_DROPPED || record_kinds[kind].leave == LEAVE_WITH_NODE)
+                        r = job_member_remove_records(j, kind, NULL, err);
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(cluster_only); i++)
                 r = job_member_remove_dir(j, cluster_only[i], err);
         if (r >= 0)
@@ -303,7 +291,7 @@ static int drop_fence_device(Job *j, const char *node, struct storaged_error *er
 static int drop_published(Job *j, enum record_kind kind, const char *node, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = record_kinds[kind].flags & RECORD_OF_NODE ? job_record_list(j, kind, &records, err) : 0;
+        int r = record_kinds[kind].leave == LEAVE_WITH_NODE ? job_record_list(j, kind, &records, err) : 0;
 
         VEC_EACH (record, &records)
                 if (r >= 0 && str_eq(json_get_string(record->data, "node") ?: record->name, node))
@@ -325,5 +313,5 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
         for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
                 r = drop_published(j, kind, node, err);
         (void) fault_point("isolate.cluster-cleaned");
-        return r < 0 ? r : remove_records(j, RECORD_ISOLATION, node, err);
+        return r < 0 ? r : job_member_remove_records(j, RECORD_ISOLATION, node, err);
 }

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Records: all state that storaged itself stores in files. record-kinds.c has a row for each kind: where it is, what
- * makes it valid, and what a restore, a separation and the list of unfinished work do with it.
+ * makes it valid, and what a restore, a separation, a join and the list of unfinished work do with it.
  *
  * A record is a JSON object unless its kind says otherwise. It has mode 0600 and is replaced atomically. `name` says
  * which one of a kind is meant; it is NULL if the kind is a single file. A damaged record is -EBADMSG, with a message
@@ -125,18 +125,23 @@ enum {
         RECORD_ANY_NAME = 1 << 4,     /* a name may look like a temporary file, so those are listed, too */
         RECORD_DISPOSABLE = 1 << 5,   /* a damaged one counts as missing: nothing depends on it, or it is rewritten */
         RECORD_HAS_MESSAGES = 1 << 6, /* earlier releases may have cut a message in it inside a character */
+};
 
-        /*
-         * What a separation does; each kind in the cluster directory has one of these. A node that joins gets the
-         * cluster's records there, and keeps those in its own directories.
-         */
-        RECORD_CLUSTER_ONLY = 1 << 7, /* the node drops them, with their directory */
-        RECORD_WITH_STORAGE =
-                1 << 8,             /* named after a storage or its volume: only the side with that storage keeps it */
-        RECORD_BOTH_SIDES = 1 << 9, /* each side keeps its copy */
-        RECORD_RENEWED = 1 << 10,   /* an identity, key or lock: core/isolate replaces it */
+/* What happens to a kind when a node is separated. Each kind has to say. */
+enum record_leave {
+        LEAVE_KEPT = 1,     /* each side keeps what it has */
+        LEAVE_DROPPED,      /* the node drops them, with their directory */
+        LEAVE_WITH_NODE,    /* the same, and the cluster drops those that have the node as their name or "node" */
+        LEAVE_WITH_STORAGE, /* named after a storage or its volume: only the side with that storage keeps it */
+        LEAVE_RENEWED,      /* an identity, key or lock: core/isolate replaces it */
+};
 
-        RECORD_OF_NODE = 1 << 11, /* besides: the cluster drops those that have the node as their name or "node" */
+/* The same when the node joins a cluster. */
+enum record_join {
+        JOIN_REPLACED = 1, /* by the cluster's, with the cluster directory */
+        JOIN_KEPT,
+        JOIN_RENEWED, /* a key or certificate: core/members replaces it */
+        JOIN_DROPPED, /* with their directory */
 };
 
 struct Work;
@@ -149,6 +154,8 @@ typedef struct RecordKind {
         enum record_place place;
         const char *path; /* below the place; '*' stands for the name */
         unsigned flags;
+        enum record_leave leave;
+        enum record_join join;
         enum record_restore restore;
         const char *lock; /* the cluster lock that a restore takes for it; or NULL */
         const char *work; /* its kind in the list of unfinished work; NULL: it is none */

@@ -11,6 +11,7 @@
 #include "core/members/command.h"
 #include "core/members/conf.h"
 #include "core/members/files.h"
+#include "core/members/storages.h"
 #include "core/members/token.h"
 #include "wire/protocol/join.h"
 
@@ -235,6 +236,8 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
 
         if (r >= 0)
                 r = check_release(job_get_core(j), &a, err) ?: link_set_parse(args, &a.links, err);
+        if (r >= 0)
+                r = member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err);
         if (r >= 0)
                 r = job_conf_change(j, edit, &a, err);
         if (r < 0)

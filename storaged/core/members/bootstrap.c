@@ -183,12 +183,23 @@ static int announce_votes(Job *j, const char *votes, struct storaged_error *err)
         return r;
 }
 
+/* Only in the last step, because an undo could not bring them back. */
+static int drop_records(Job *j, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].join == JOIN_DROPPED)
+                        r = job_member_remove_records(j, kind, NULL, err);
+        return r;
+}
+
 /* A node that is offline would miss the change, and Corosync would refuse it when it returns. */
 static int vote(Job *j, void *plan, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         const Core *c = job_get_core(j);
-        int r = job_conf_read(j, &conf, err);
+        int r = drop_records(j, err) ?: job_conf_read(j, &conf, err);
 
         if (r >= 0 && (!member_get_flag(plan, "force") || count_online(c) < 2))
                 r = conf_check_online(c, conf, err);

@@ -3,6 +3,7 @@
 /* The files of a node's membership. All paths are relative to --root. */
 #include "base/macro.h"
 #include "core/job/job.h"
+#include "core/job/record.h"
 
 #define FILE_SHARED_CONF "/etc/pve/corosync.conf"
 #define FILE_OWN_CONF "/etc/corosync/corosync.conf"
@@ -31,3 +32,5 @@ int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);
 /* The first path in the cluster directory that passes these tests of find(1), at most 12 words; else *ret is untouched.
  */
 int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err);
+/* The record with that name, with all that is below it. `name` NULL: all of that kind. */
+int job_member_remove_records(Job *j, enum record_kind kind, const char *name, struct storaged_error *err);

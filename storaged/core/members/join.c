@@ -7,14 +7,12 @@
 #include "base/fault.h"
 #include "cluster/membership.h"
 #include "cluster/pinned-call.h"
-#include "core/config/config.h"
-#include "core/guest/definitions.h"
 #include "core/job/thread.h"
 #include "core/members/address.h"
 #include "core/members/command.h"
 #include "core/members/bootstrap.h"
 #include "core/members/files.h"
-#include "core/volume/volume.h"
+#include "core/members/storages.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/join.h"
 
@@ -46,45 +44,6 @@ static int check_params(json_object *args, struct storaged_error *err)
         return r < 0 ? r : link_set_parse(args, &links, err);
 }
 
-/* libvirt keeps its guests, but their storages would no longer be mounted or activated. Each cluster has `local`. */
-static int find_domain(Job *j, char **ret, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        int r = job_add_recorded_domains(j, &guests, err);
-
-        INVENTORY_EACH (g, &guests)
-                GUEST_EACH_NEED (n, g)
-                        if (n->volid && !volid_is_on(n->volid, "local"))
-                                return str_printf(ret, "%s, on %s", g->id, n->volid) < 0 ? error_oom(err) : 0;
-        return r;
-}
-
-/* A guest of plain QEMU has no definition, so only its disks show it. The cluster may have the shared storages, too. */
-static int add_own_disks(Job *j, StrBuf *reasons, struct storaged_error *err)
-{
-        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        const Core *c = job_get_core(j);
-
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-
-                if (!str_eq(s->id, "local") && (!s->is_shared || s->nodes.n == 1) &&
-                    (s->contents & STORAGED_CONTENT_IMAGES) && storage_config_is_usable_on(s, c->node) &&
-                    strlist_adds(&ids, s->id) < 0)
-                        return error_oom(err);
-        }
-        VEC_EACH (id, &ids) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-                AUTO_JSON *rows = NULL;
-
-                if (job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = *id }, &rows, &why) < 0)
-                        strbuf_addf(reasons, "its storage '%s' can't be listed; ", *id);
-                else if (json_find_row(rows, "content", "images"))
-                        strbuf_addf(reasons, "its storage '%s' has disks; ", *id);
-        }
-        return job_check_stop(j, err);
-}
-
 /* Reports all reasons together. */
 static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
 {
@@ -97,12 +56,8 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         size_t n_members;
         int r = job_member_find(j, guests, &guest, err);
 
-        if (r >= 0 && !guest)
-                r = find_domain(j, &guest, err);
         if (r >= 0)
                 r = job_member_find(j, leases, &lease, err);
-        if (r >= 0 && !guest && !is_forced)
-                r = add_own_disks(j, &reasons, err);
         if (r < 0)
                 return r;
         (void) membership_get_members(c->members, &n_members);
@@ -148,6 +103,11 @@ static int post(Job *j, const PinnedCall *member, const char *path, const char *
         if (r >= 0 && call.body.len > 0)
                 (void) json_parse(call.body.data, call.body.len, &answer); /* the callers check what they need */
         strbuf_deinit(&call.body);
+        if (r >= 0 && json_get(json_get(answer, "errors"), "storages"))
+                return error_set(err, -EBUSY,
+                                 "%s can't tell whether the cluster has the storages with this node's disks: upgrade "
+                                 "it, or use --force",
+                                 call.host);
         if (r >= 0 && call.status != 200)
                 return error_set(err, -EPERM, "%s refuses (status %d): %s", call.host, call.status,
                                  everywhere_get_reason(answer) ?: "no reason given");
@@ -183,10 +143,15 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
 /* Proxmox VE refuses `staged`, as it must: its cluster file system does not work with ours. */
 static int describe_node(Job *j, json_object *args, StrBuf *form, struct storaged_error *err)
 {
+        AUTO(strbuf_deinit) StrBuf storages = STRBUF_INIT;
         LinkSet links;
         int r = job_link_set_resolve(j, args, &links, err);
 
+        if (r >= 0 && !member_get_flag(args, "force"))
+                r = job_member_list_storages(j, &storages, err);
         strbuf_addf(form, "apiversion=%d&staged=1&force=%d", JOIN_API_VERSION_HA, member_get_flag(args, "force"));
+        if (storages.len > 0)
+                everywhere_add_param(form, "storages", storages.data);
         if (json_get(args, "nodeid"))
                 everywhere_add_param(form, "nodeid", json_get_string(args, "nodeid"));
         for (unsigned i = 0; i < COROCONF_LINKS; i++)

@@ -5,11 +5,13 @@
  */
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
+#include "core/guest/ceph-login.h"
 #include "core/members/runtime.h"
 #include "core/separate/parts.h"
 #include "core/storage/definition.h"
 
 #define SPREAD_TIMEOUT_S 30
+#define LIBVIRT_TIMEOUT_S 120 /* after a boot, it may start later than we do */
 
 bool side_lists(const StorageConfig *s, const char *node)
 {
@@ -212,8 +214,13 @@ int sides_join(Job *j, void *separation, struct storaged_error *err)
         return r;
 }
 
+static int forget_login(Job *j, void *id, struct storaged_error *err)
+{
+        return job_ceph_login_forget(j, id, err);
+}
+
 /* Returns 1 if it was removed. */
-static int clean_one(Job *j, const Separation *s, const char *id, struct storaged_error *err)
+static int clean_one(Job *j, const Separation *s, char *id, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const Core *c = job_get_core(j);
@@ -223,7 +230,9 @@ static int clean_one(Job *j, const Separation *s, const char *id, struct storage
                 return 0;
         if (s->is_alone ? side_is_cluster(storage, s->node) || !side_lists(storage, s->node)
                         : side_is_node(storage, s->node))
-                return side_remove_storage(j, id, err) < 0 ? err->code : 1;
+                return job_retry(j, LIBVIRT_TIMEOUT_S, forget_login, id, err) < 0 || side_remove_storage(j, id, err) < 0
+                               ? err->code
+                               : 1;
         if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
                 return 0;
         if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
@@ -239,6 +248,9 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
         Separation *s = separation;
         int r = side_collect(j, NULL, s->node, &rows, err);
 
+        /* Proxmox VE lets a node join without asking us. By now, this may be another cluster's storage.cfg. */
+        if (r >= 0 && s->is_alone && membership_is_cluster(job_get_core(j)->members))
+                return separation_found(s, "the node is in a cluster again, so storage.cfg stays as it is");
         /* Volume groups first: a storage can't be removed while it is their base. */
         for (size_t i = 0; r >= 0 && i < 2 * rows.n; i++) {
                 const SeparateStorage *row = &rows.items[i % rows.n];

@@ -151,10 +151,10 @@ class Growing(MachinesTest):
         for folder in domain.parent, n2.path("run/libvirt/qemu"):
             folder.mkdir(parents=True)
         domain.write_text(f"<domain><name>web</name><devices><disk><source file='{disk}'/></disk></devices></domain>")
-        self.pvecm_refused(n2, f"add --token {n1.token()}", "it has guests (web, on solo:")
+        self.pvecm_refused(n2, f"add --token {n1.token()}", "would lose storage 'solo'")
         domain.unlink()
         n2.d.alloc("solo", 100)
-        self.pvecm_refused(n2, f"add --token {n1.token()}", "its storage 'solo' has disks")
+        self.pvecm_refused(n2, f"add --token {n1.token()}", "would lose storage 'solo'")
         n2.d.pvesm("remove", "solo")
         guest = n2.path("etc/pve/nodes/n2/qemu-server/100.conf")
         run("install", "-D", "/dev/null", guest)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A node leaves with guests of a real libvirt, which are linked clones of a template that the other side needs, too."""
 import os
+import re
 import sys
 import unittest
 from pathlib import Path
@@ -99,6 +100,18 @@ class WithLibvirt(SeparateTest):
         self.libvirtds[self.node].virsh("define", str(file))
         self.virsh("db", "start")
 
+    def add_secrets(self):
+        """Of two pools of the cluster, and one of the site. A guest borrows one of the former."""
+        file, libvirtd = Path(self.tmp, "secret.xml"), self.libvirtds[self.node]
+        with open(self.first.d.config, "a", encoding="ascii") as f:
+            f.writelines(f"\nrbd: {name}\n\tmonhost 10.77.0.1\n\tpool {name}\n\tnodes n1\n\tdisable\n" for name in ("pool", "lent"))
+        for usage in "storaged-pool", "storaged-lent", "site":
+            file.write_text(f"<secret private='yes'><usage type='ceph'><name>{usage}</name></usage></secret>")
+            libvirtd.virsh("secret-define", str(file))
+        file.write_text("<disk type='network'><source protocol='rbd' name='own/data'><host name='10.77.0.1'/></source><target dev='vdb'/>"
+                        "<auth username='a'><secret type='ceph' usage='storaged-lent'/></auth></disk>")
+        libvirtd.virsh("attach-device", "gold", str(file), "--config")
+
     def test_the_guests_of_both_sides_start_with_their_data(self):
         self.define_domain(self.node, "gold", self.gold)
         self.try_a_target_for_root_only()
@@ -106,9 +119,12 @@ class WithLibvirt(SeparateTest):
         self.separate("detach")
         self.revoke()
         self.lock_qemu_out()
+        self.add_secrets()
         for phase in "verify", "isolate":
             self.separate(phase)
         wait_until(lambda: self.status(self.node)["state"] == "done", "the node has run its steps", PATIENCE, 0.1)
+        self.assertEqual(sorted(re.findall(r"ceph (\S+)", self.libvirtds[self.node].virsh("secret-list").out)), ["site", "storaged-lent"])
+        self.libvirtds[self.node].virsh("detach-disk", "gold", "vdb", "--config")
         self.check_all("solo", 3)
         for n in self.nodes:
             self.assertNotRegex(n.d.pvesm("doctor", check=False).out, "GUEST_|LEASE_|MISSING")

@@ -131,6 +131,11 @@ static void a_list_has_damaged_records_but_no_temporary_files(void **state)
         assert_true(str_eq(list.items[0].name, "a") && list.items[0].data && !list.items[1].data);
 }
 
+static bool is_dropped(const RecordKind *k)
+{
+        return k->leave == LEAVE_DROPPED || k->leave == LEAVE_WITH_NODE;
+}
+
 static void each_kind_is_told_from_all_others(void **state)
 {
         (void) state;
@@ -142,19 +147,21 @@ static void each_kind_is_told_from_all_others(void **state)
                 assert_int_equal(record_find_kind(k->place, k->path), kind);
                 assert_true(!k->work == !k->describe);
                 assert_true(k->restore == RESTORE_NEVER || (!k->work && k->place == RECORD_IN_CLUSTER));
-                if (k->place == RECORD_IN_CLUSTER &&
-                    __builtin_popcount(k->flags & (RECORD_CLUSTER_ONLY | RECORD_WITH_STORAGE | RECORD_BOTH_SIDES |
-                                                   RECORD_RENEWED)) != 1)
-                        fail_msg("%s must say what a separation does with it", k->path);
-                if (!(k->flags & RECORD_CLUSTER_ONLY) || !strchr(k->path, '*'))
+                if (!k->leave || !k->join)
+                        fail_msg("%s must say what happens to it when a node leaves or joins", k->path);
+                assert_true((k->join == JOIN_REPLACED) == (k->place == RECORD_IN_CLUSTER));
+                if (!strchr(k->path, '*'))
                         continue;
-                /* A separation removes the whole directory. */
+                /* A kind is dropped with its whole directory. */
                 assert_int_equal(record_directory(&paths, kind, &dir), 0);
                 for (enum record_kind other = 0; other < RECORD_KIND_MAX; other++) {
                         AUTO(freep) char *other_dir = NULL;
 
                         assert_int_equal(record_directory(&paths, other, &other_dir), 0);
-                        assert_true(!str_skip(other_dir, dir) || (record_kinds[other].flags & RECORD_CLUSTER_ONLY));
+                        if (!str_skip(other_dir, dir))
+                                continue;
+                        assert_true(!is_dropped(k) || is_dropped(&record_kinds[other]));
+                        assert_true(k->join != JOIN_DROPPED || record_kinds[other].join == JOIN_DROPPED);
                 }
         }
 }

@@ -20,6 +20,7 @@
 #include "helpers/guest/libvirt/grant.h"
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/migrate.h"
+#include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
 #include "helpers/guest/lookup.h"
@@ -143,6 +144,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return ceph_check_storage(connection, args, err);
         if (str_eq(op, "ceph-renew"))
                 return ceph_renew_storage(connection, args, ret, err);
+        if (str_eq(op, "ceph-forget"))
+                return secret_remove_ours(connection, json_get_string(args, "storage") ?: "", ret, err);
         if (str_eq(op, "fit"))
                 return fit_check_definition(connection, json_get_string(call, "root") ?: "", args, err);
         if (str_skip(op, "migrate-"))

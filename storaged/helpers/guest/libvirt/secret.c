@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "helpers/guest/libvirt/disk-xml.h"
+#include "helpers/guest/libvirt/domain.h"
 
 #define KEYRING_MAX 65536
 #define KEY_MAX 256
@@ -94,6 +95,49 @@ int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyri
                         return r;
         }
         return 0;
+}
+
+static int add_if_user(virDomain *domain, virSecret *secret, json_object *users, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        char uuid[VIR_UUID_STRING_BUFLEN] = "";
+        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &doc, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        (void) virSecretGetUUIDString(secret, uuid);
+        SECRET_EACH(node, doc)
+        {
+                if (str_eq(xml_get(node, "usage"), virSecretGetUsageID(secret)) || str_eq(xml_get(node, "uuid"), uuid))
+                        return json_push(users, json_object_new_string(virDomainGetName(domain)));
+        }
+        return 0;
+}
+
+int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(virSecretFreep) virSecret *secret = NULL;
+        AUTO(freep) virDomain **domains = NULL;
+        AUTO(freep) char *usage = NULL;
+        int n, r = 0;
+
+        *ret = json_object_new_array();
+        if (!*ret || str_printf(&usage, "storaged-%s", storage) < 0)
+                return -ENOMEM;
+        secret = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+        if (!secret)
+                return virGetLastErrorCode() == VIR_ERR_NO_SECRET ? 0 : domain_fail("remove a secret", err);
+        n = virConnectListAllDomains(connection, &domains, 0);
+        if (n < 0)
+                return domain_fail("list its guests", err);
+        for (int i = 0; i < n; i++) {
+                AUTO(virDomainFreep) virDomain *domain = domains[i];
+
+                r = r < 0 ? r : add_if_user(domain, secret, *ret, err);
+        }
+        if (r < 0 || json_object_array_length(*ret) > 0)
+                return r;
+        return virSecretUndefine(secret) < 0 ? domain_fail("remove a secret", err) : 0;
 }
 
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)
