@@ -174,9 +174,9 @@ class Machine(FsNode):
             self.check_sanitizers()
 
     # --- power
-    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE, ready=True):
+    def start(self, *args, env=None, wrapper=(), deadline=DEADLINE, ready=True, build=None):
         self.d = Daemon(self.root, args=("--https-listen", "8006", "--node-grace", "20", *args), wrapper=[*self.in_network(), *wrapper],
-                        node=self.name, env=env, deadline=deadline, ready=ready)
+                        node=self.name, env=env, deadline=deadline, ready=ready, build=build)
         return self.d
 
     def start_services(self):

@@ -81,6 +81,17 @@ void finding_set_remedy(SeparatePlan *plan, const char *remedy)
                 plan->is_incomplete = true;
 }
 
+void finding_put_first(SeparatePlan *plan)
+{
+        SeparateFinding *all = plan->blockers.items, last;
+
+        if (plan->is_incomplete)
+                return;
+        last = all[plan->blockers.n - 1];
+        memmove(all + 1, all, (plan->blockers.n - 1) * sizeof(*all));
+        all[0] = last;
+}
+
 int findings_check(const SeparatePlan *plan, struct storaged_error *err)
 {
         const SeparateFinding *first = plan->blockers.items;

@@ -17,8 +17,8 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 /* --- separate.c */
 
 enum separate_work {
-        WORK_READY,      /* fails unless the node can control its services */
-        WORK_SURVEY,     /* {"storage", "definition"} of the target, or {"copies"}: answers with its part of the plan */
+        WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
+        WORK_SURVEY,     /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
         WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
         WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
@@ -72,12 +72,8 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
 
 /* The whole plan. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
-/*
- * All of it but the trial of the target. `target` NULL: the disks have moved, and the node is about to be detached.
- * The guests must be able to open the copies of `moved`, which may be NULL.
- */
-int plan_survey(Job *j, const char *node, const StorageConfig *target, const SeparateVolumes *moved, SeparatePlan *ret,
-                struct storaged_error *err);
+/* All of it but the trial of the target. `target` NULL: the disks have moved, and their copies are tried. */
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
 /* --- survey.c: the node's guests, and what they need from shared storages */
@@ -104,8 +100,8 @@ step_fn target_define, target_undefine;
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
 /* On this node. The caller frees *ret. */
 int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err);
-/* Adds a blocker for each of this node's guests that needs the volume and could not open it. */
-void volumes_check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan);
+/* Adds a blocker for each of this node's guests that needs a moved volume and could not open it. */
+int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
 /* Refuses an abort that could not bring the disks back. */
 int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err);
 work_fn attributes_work, media_work, delete_work, return_work;

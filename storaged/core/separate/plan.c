@@ -13,6 +13,7 @@
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
+#define REVISION 1 /* of the node's part. 0.3.0 has none: it overlooks disks, and keeps the cluster's secrets */
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
@@ -103,6 +104,8 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
         r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
+                finding_set_remedy(plan, "move it to a node that stays, or take it out of HA if it is to leave");
+                finding_put_first(plan); /* after a failover, it is the cause of the other blockers */
                 r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
         }
         return r;
@@ -112,7 +115,10 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
 
 int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
-        (void) args, (void) ret;
+        (void) args;
+        *ret = json_object_new_object();
+        if (json_add_uint(*ret, "revision", REVISION) < 0)
+                return error_oom(err);
         return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
 }
 
@@ -126,11 +132,16 @@ static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
                 finding_add(plan, FINDING_NO_QUORUM, "the cluster has no quorum");
         for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
                 const Member *m = membership_find(c->members, nodes.items[i]);
+                AUTO_JSON *ready = NULL;
 
                 if (!m || !m->is_online)
                         finding_add(plan, FINDING_NODE_OFFLINE, "node '%s' is offline", nodes.items[i]);
-                else if (ask_work(j, nodes.items[i], WORK_READY, NULL, NULL, err) < 0)
+                else if (ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
                         finding_add(plan, FINDING_NODE_NOT_READY, "node '%s': %s", nodes.items[i], err->text);
+                else if (str_eq(nodes.items[i], plan->node) && json_get_uint(ready, "revision", 0) < REVISION) {
+                        finding_add(plan, FINDING_NODE_NOT_READY, "node '%s' runs an older release", plan->node);
+                        finding_set_remedy(plan, "upgrade storaged on it");
+                }
                 r = job_check_stop(j, err);
         }
         return r;
@@ -276,31 +287,17 @@ static int ask_survey(Job *j, const char *node, json_object *target, SeparatePla
         return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
 }
 
-static json_object *describe_copies(const SeparateVolumes *moved)
-{
-        AUTO_JSON *args = json_object_new_object();
-
-        VEC_EACH (v, moved)
-                if (v->target && json_push(json_ensure(args, "copies", json_object_new_array),
-                                           json_object_new_string(v->target)) < 0)
-                        return NULL;
-        return TAKE(args);
-}
-
-int plan_survey(Job *j, const char *node, const StorageConfig *target, const SeparateVolumes *moved, SeparatePlan *ret,
-                struct storaged_error *err)
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = target ? identity_section(target) : NULL;
-        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section)
-                          : moved ? describe_copies(moved)
-                                  : NULL;
+        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
         const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
         const Core *c = job_get_core(j);
         int r;
 
         if (!membership_find(c->members, node))
                 return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
-        r = ((target || moved) && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
+        r = (target && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
         if (r < 0 || findings_check(ret, NULL) < 0)
                 return r;
         r = ask_survey(j, node, args, ret, err);
@@ -321,7 +318,7 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
         if (!request->target.storage)
                 return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
         r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
-        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), NULL, ret, err);
+        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
         if (r >= 0 &&
             (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
                 r = error_oom(err);

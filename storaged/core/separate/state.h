@@ -251,6 +251,8 @@ void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ..
         __attribute__((format(printf, 3, 4)));
 /* Replaces the remedy of the blocker that was added last. */
 void finding_set_remedy(SeparatePlan *plan, const char *remedy);
+/* Makes that blocker the one that a command reports. */
+void finding_put_first(SeparatePlan *plan);
 /* -EBUSY with the first blocker, if there is one. */
 int findings_check(const SeparatePlan *plan, struct storaged_error *err);
 

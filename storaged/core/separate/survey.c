@@ -395,9 +395,10 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
                 return r;
         if (v.target && v.plan.has_domains && job_ceph_login_check(j, v.target->id, err) < 0)
                 finding_add(&v.plan, FINDING_TARGET_UNREACHABLE, "%s", err->text);
-        JSON_EACH (volid, json_get(args, "copies"))
-                volumes_check_copy(j, &v.here, json_object_get_string(volid) ?: "", &v.plan);
-        r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);
+        if (!json_get(args, "storage"))
+                r = volumes_check_copies(j, &v.here, &v.plan, err);
+        if (r >= 0)
+                r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);
         if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
                 return error_oom(err);
         return r;

@@ -293,7 +293,7 @@ static int open_copy(Job *j, const Guest *g, const Need *n, const char *volid, s
         return job_guest_agent(j, g, NULL, "grant", TEXTS("path", stat.path, "disk", n->slot), NULL, err);
 }
 
-void volumes_check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan)
+static void check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan)
 {
         INVENTORY_EACH (g, guests) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -304,6 +304,20 @@ void volumes_check_copy(Job *j, const Inventory *guests, const char *volid, Sepa
                 finding_add(plan, FINDING_VOLUME_MISSING, "guest %s can't open '%s' (%s)", g->id, volid, why.text);
                 finding_set_remedy(plan, "repair that, or remove it from the guest's configuration");
         }
+}
+
+/* By the node's own journal, because the command may run on a node of 0.3.0, which does not ask for this. */
+int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        int r = journal_load_copy(job_get_core(j), &s, err);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        VEC_EACH (v, &s.volumes)
+                if (v->target)
+                        check_copy(j, guests, v->target, plan);
+        return 0;
 }
 
 /* Not every guest has a definition. If a copy is gone, its old volume may be all that is left. */
@@ -322,8 +336,7 @@ static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct stora
 static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
         const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
-        int r = s->phase == SEPARATE_MOVE ? plan_survey(j, s->node, target, NULL, ret, err)
-                                          : plan_survey(j, s->node, NULL, &s->volumes, ret, err);
+        int r = plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err);
 
         return r < 0 ? r : findings_check(ret, err);
 }

@@ -36,6 +36,7 @@ class Awareness(HaCase):
 
         self.n1.d.pvesm("ha", "set", "unit:web", "--state", "started")
         self.wait_runs("web", self.n3)
+        self.refuses("unit:web: move it to a node that stays", "separate", "prepare", "n3", "--storage", "local")
         for change in (("--delete", "volumes"), ("--volumes", "shared:100/vm-100-disk-1.raw")):
             self.refuses(f"may still use volume '{volume}'", "ha", "set", "unit:web", *change)
         self.n1.d.pvesm("ha", "set", "unit:web", "--volumes", volume)

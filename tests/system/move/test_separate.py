@@ -17,6 +17,7 @@ from fencecase import SERVER
 from hangfs import HangFs
 from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest
+from release import release
 from separating import PATIENCE, TARGET, SeparateTest, options
 
 ISO, BACKUP = "sh:iso/setup.iso", "sh:backup/vzdump-qemu-101-2026_01_01-10_00_00.vma"
@@ -466,6 +467,26 @@ class UnknownType(SeparateTest):
         self.assertEqual((self.storages(self.first), self.storages(self.node)), ({"ex": None}, {"solo": "n2"}))
         self.assertEqual((self.disk(101), self.first.d.volids("ex")), ("solo:vm-101-disk-0", []))
         self.assertTrue(qemu_reads(str(self.node.path("run/solo/vm-101-disk-0")), 7, 65536, 65536, "raw"))
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, Corosync and FUSE")
+class MixedReleases(SeparateTest):
+    n_nodes = 2
+
+    def test_a_node_of_0_3_0_may_stay_but_not_leave(self):
+        old = release("0.3.0")
+        self.begin()
+        self.add_guest(101)
+        self.first.d.stop()
+        self.first.start(build=old)
+        self.wait_cluster(self.nodes)
+        self.assertIn("node 'n1' runs an older release", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
+        for phase in "prepare", "move", "detach":
+            self.separate(phase)
+        self.revoke()
+        self.separate("verify")
+        os.unlink(self.node.d.path(self.disk(101)))
+        self.refuses("isolate", "guest 101 can't open")
 
 
 @needs_program("ganesha.nfsd")
