@@ -127,10 +127,12 @@ sub data_of {
 # The methods of a managed storage. Each gets the built-in class in the place of its own.
 package PVE::Storage::Custom::Storaged::Managed;
 
+use File::Temp qw(tempfile);
 use List::Util qw(min);
 use POSIX qw(ceil);
 
 my $STALL_SECONDS = 60;
+my $OVERLAY_BYTES = 512 * 1024; # of an empty one
 
 BEGIN {
     *change  = \&PVE::Storage::Custom::Storaged::Client::change;
@@ -837,6 +839,17 @@ sub volume_snapshot_rollback {
     return data_of(replace_top(rollback => $builtin, $scfg, $storeid, $volname, $snapname));
 }
 
+# Only a write can tell: the status leaves out root's reserve, and knows no quota.
+sub lacks_room_for_overlay {
+    my ($image) = @_;
+    my ($dir)   = $image =~ m{\A(.*)/}s;
+    local $@ = undef;
+    my $file       = eval { tempfile(DIR => $dir) } // return 0; # has no name
+    my $is_written = print {$file} 'x' x $OVERLAY_BYTES;
+
+    return !(close($file) && $is_written) && ($!{ENOSPC} || $!{EDQUOT});
+}
+
 # Proxmox VE's own code would activate a chain behind storaged's back to read it.
 sub volume_rollback_is_possible {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $blockers) = @_;
@@ -856,6 +869,10 @@ sub volume_rollback_is_possible {
     }
     push @$blockers, @newer if $blockers;
     die "can't roll back '$storeid:$volname' to '$snapname': delete the newer snapshots first (@newer)\n" if @newer;
+
+    # storaged makes the new overlay before it drops the old one. By then the guest is stopped, and would stay locked.
+    die "can't roll back '$storeid:$volname' to '$snapname': the storage is full; free 1 MiB first\n"
+        if $scfg->{path} && lacks_room_for_overlay($info->{current}{file});
     return 1;
 }
 

@@ -11,7 +11,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
-from harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, run, wait_until
+from harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
 from pveplugin import needs_perl
 from qemuguest import QemuGuest, write_conf
 
@@ -158,6 +158,21 @@ class Plugin(DaemonTest):
         self.d.stop()
         (memory,) = self.calls(("vdisk_free", state))
         self.assertEqual((memory.error, memory.builtin), ("", []))  # Proxmox VE's own activation could fail, too
+
+    @needs_root()
+    def test_a_rollback_without_room_is_refused_before_the_guest_is_locked(self):
+        top = self.enterContext(tmpfs(self.tmp + "/small", "4M"))
+        self.d.add_dir("small", top, content="images", **{"snapshot-as-volume-chain": 1})
+        pveplugin.manage(self.root + "/etc/pve", "small")
+        disk = self.must("vdisk_alloc", "small", 100, "qcow2", None, 1024)
+        self.must("volume_snapshot", disk, "s1")
+        files, filler = sorted(os.listdir(top + "/images/100")), pathlib.Path(top, "filler")
+        size = filler.write_bytes(bytes(shutil.disk_usage(top).free))
+        self.assertIn("the storage is full; free 1 MiB", self.calls(("volume_rollback_is_possible", disk, "s1"))[0].error)
+        os.truncate(filler, size - MiB)
+        self.must("volume_rollback_is_possible", disk, "s1")
+        self.must("volume_snapshot_rollback", disk, "s1")
+        self.assertEqual(sorted(os.listdir(top + "/images/100")), files)
 
     def test_a_link_to_an_iso_image_is_removed_by_proxmox_ve(self):
         iso = pathlib.Path(self.d.path(ISO))
