@@ -69,6 +69,11 @@ bool storage_has_sessions(const StorageConfig *s)
         return s && s->type && s->type->has_plugin && type_find_action(s->type, "initiator");
 }
 
+bool storage_has_follow_ups(const StorageConfig *s)
+{
+        return s && s->type && str_eq(s->type_name, "rbd") && type_find_action(s->type, "purge");
+}
+
 bool storage_has_whole_luns(const StorageConfig *s)
 {
         return s && s->type && (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);

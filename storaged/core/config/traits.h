@@ -38,6 +38,11 @@ bool storage_can_punch_holes(const StorageConfig *s);
 const char *storage_get_qemu_driver(const StorageConfig *s, const char *path);
 /* It logs the node in to a target, whose LUNs other storages may be on. */
 bool storage_has_sessions(const StorageConfig *s);
+/*
+ * Its calls may be repeated after a timeout, and are completed by the actions `purge` and `finish-rollback`. That is
+ * not part of the contract, so other plugins may use these names for anything.
+ */
+bool storage_has_follow_ups(const StorageConfig *s);
 /* Its volumes are whole LUNs, named by their WWIDs. */
 bool storage_has_whole_luns(const StorageConfig *s);
 /* Fills in a template of its traits. -ENOENT: the template is NULL, or a property is not set. */

@@ -151,7 +151,7 @@ static int call_after_rollback(Job *j, VolumeJob *v, const char *mode, json_obje
         int r = call_through_stall(j, v, mode, ret, err);
         const StorageConfig *s = config_find(v->core->config, v->storage);
 
-        if (r != -EUCLEAN || !s || !s->type || !type_find_action(s->type, "finish-rollback"))
+        if (r != -EUCLEAN || !storage_has_follow_ups(s))
                 return r;
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         r = job_act_here(j, &(ActionCall) { s->type->name, "finish-rollback", v->storage, &volume, 1 }, NULL, err);

@@ -6,12 +6,13 @@
  * space, under the lock again. After a crash in between there are hidden volumes that still take space; the next
  * removal on this node finishes them.
  *
- * Likewise, a type with the action `purge` deletes the data of a removed volume there, without the lock.
+ * Likewise, the action `purge` of RBD deletes the data of a removed volume without the lock.
  */
 #include "core/volume/volume-job.h"
 
 #include "base/clock.h"
 #include "cluster/lock.h"
+#include "core/config/traits.h"
 #include "core/job/task.h"
 #include "wire/json.h"
 
@@ -114,7 +115,7 @@ bool volume_wipe_begin(VolumeJob *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(j->core->config, j->storage);
         const char *value = s ? storage_config_get(s, "saferemove") : NULL;
-        bool purges = j->op == &volume_ops[VOLUME_FREE] && s && s->type && type_find_action(s->type, "purge");
+        bool purges = j->op == &volume_ops[VOLUME_FREE] && storage_has_follow_ups(s);
 
         if (!purges && (!removes_data(j) || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe")))
                 return false;

@@ -241,7 +241,7 @@ static bool has_flag(const StorageConfig *s, const char *property)
 /* Its worker must not activate the storage first: that finishes some of them unreported, even in a dry run. */
 static bool repairs_removals(const VolumeJob *j, const StorageConfig *s)
 {
-        return j->op == &volume_ops[VOLUME_REPAIR] && s->type && type_find_action(s->type, "purge");
+        return j->op == &volume_ops[VOLUME_REPAIR] && storage_has_follow_ups(s);
 }
 
 /* Preallocating a volume and zeroing it take as long as writing it: too long for the storage's own worker. */
@@ -390,8 +390,7 @@ static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err)
         bool is_change = volume_op_has(j->op, OP_WRITES) && volume_op_has(j->op, OP_LOCKED);
 
         if (err->code != -ETIMEDOUT || j->is_stopped || now_usec() >= j->repeat_until_usec ||
-            !(is_change || j->op == &volume_ops[VOLUME_ACTIVATE]) || !s || !s->type ||
-            s->type->naming != STORAGED_NAMING_RBD)
+            !(is_change || j->op == &volume_ops[VOLUME_ACTIVATE]) || !storage_has_follow_ups(s))
                 return false;
         if (storage_get_status(j->core, s)->state == STORAGE_UNRESPONSIVE && !storage_may_be_stalled(j->core, s->id))
                 return false;
