@@ -167,7 +167,7 @@ class OverMakeInstall(InstallCase):
         self.assertIn("lvm.so belongs to no package", systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm"))
         last = writer.end()
         self.assertEqual(self.data("version")["version"], debs.version())
-        self.sh(blocks("Beside libvirt")[0].splitlines()[0])  # the node has no libvirtd to restart
+        self.sh(blocks("Beside libvirt")[0])
         self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
         hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
         self.assertIn("storaged: guest", self.refused(hook))
