@@ -5,9 +5,9 @@
  * may be partly changed. Before anyone uses it, it must be rolled back: newer snapshots are removed, and the image is
  * reset to the noted snapshot. This is only done if nobody has the image open, because a running import has.
  *
- * A rollback has a note, too: "@SNAPSHOT@CLIENT". Nodes of 0.3.0 find no such snapshot, and refuse the image. Ceph's
- * tools may have finished it, and a guest may have run since. But every writer has to take the image's lock. So while
- * that client still has the lock, an activation finishes the rollback; else only the administrator does.
+ * The note is "SNAPSHOT@CLIENT", and that of a rollback "@SNAPSHOT@CLIENT". Ceph's tools may have repaired the image,
+ * and a guest may have run since. But every writer has to take the image's lock. So we roll back only while that client
+ * still has the lock; else the administrator decides. Nodes of 0.3.0 note no client, and refuse an image with our note.
  */
 #include <endian.h>
 #include <errno.h>
@@ -25,10 +25,13 @@
 
 /* --- notes */
 
-static int note_set(RbdStore *s, const char *id, const char *base)
+static int note_set(RbdStore *s, const char *id, const char *prefix, const char *snap)
 {
-        const char *keys[] = { id }, *values[] = { base };
-        size_t lengths[] = { strlen(base) };
+        char text[DIFF_NAME_MAX];
+        int n = snprintf(text, sizeof(text), "%s%.230s@%" PRIu64, prefix, snap,
+                         rados_get_instance_id(s->cluster.rados));
+        const char *keys[] = { id }, *values[] = { text };
+        size_t lengths[] = { (size_t) n };
         rados_write_op_t op = rados_create_write_op();
         int r = -ENOMEM;
 
@@ -38,6 +41,13 @@ static int note_set(RbdStore *s, const char *id, const char *base)
         r = rados_write_op_operate(op, s->io, NOTES, NULL, 0);
         rados_release_write_op(op);
         return r;
+}
+
+/* Without the lock, which not every image has, an interrupted import is left to the administrator. */
+static int note_import(RbdStore *s, rbd_image_t image, const char *id, const char *base)
+{
+        (void) rbd_lock_acquire(image, RBD_LOCK_MODE_EXCLUSIVE);
+        return note_set(s, id, "", base);
 }
 
 static int note_remove(RbdStore *s, const char *id)
@@ -56,7 +66,7 @@ static int note_remove(RbdStore *s, const char *id)
 
 typedef struct Note {
         char id[ID_MAX], base[DIFF_NAME_MAX];
-        uint64_t client; /* of a rollback; or 0 */
+        uint64_t client; /* or 0 */
 } Note;
 
 /* The next note; false at the end. Skips invalid entries (too long). */
@@ -71,7 +81,7 @@ static bool note_next(rados_omap_iter_t iter, Note *ret)
                 (void) snprintf(ret->id, sizeof(ret->id), "%s", key);
                 memcpy(ret->base, value, n);
                 ret->base[n] = '\0';
-                client = str_skip(ret->base, ROLLBACK_PREFIX) ? strchr(ret->base + 1, '@') : NULL;
+                client = strchr(ret->base + 1, '@');
                 ret->client = client ? strtoull(client + 1, NULL, 10) : 0;
                 if (client)
                         *client = '\0';
@@ -168,10 +178,8 @@ int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char
         if (r >= 0)
                 r = note_find(s, note.id, &(Note) { 0 });
         is_repeated = r > 0;
-        (void) snprintf(note.base, sizeof(note.base), ROLLBACK_PREFIX "%s@%" PRIu64, snap,
-                        rados_get_instance_id(s->cluster.rados));
         if (r >= 0)
-                r = note_set(s, note.id, note.base);
+                r = note_set(s, note.id, ROLLBACK_PREFIX, snap);
         if (r < 0)
                 return image_fail(s, r, "roll back", name, err);
         if (is_repeated && (r = rebuild_map(s, image, name, err)) < 0)
@@ -198,7 +206,7 @@ static int find_stopped_rollback(RbdStore *s, const char *name, Note *note, STOR
                 r = note_find(s, id, note);
         if (r < 0)
                 return image_fail(s, r, "check for interrupted imports into", name, err);
-        if (r == 0 || !watchers_is_locker(look, note->client))
+        if (r == 0 || !str_skip(note->base, ROLLBACK_PREFIX) || !watchers_is_locker(look, note->client))
                 return 0;
         return image_check_unused(s, look, name, "finish the rollback of", err) ?: 1;
 }
@@ -248,7 +256,7 @@ static int take_back(RbdStore *s, rbd_image_t image, const char *name, const cha
         return r < 0 ? image_fail(s, r, "undo an import into", name, err) : 0;
 }
 
-/* Finishes an interrupted import into an image that nobody has open. */
+/* Undoes an interrupted import into an image that nobody has open. -EUCLEAN: it needs a rollback. */
 static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
 {
         const struct storaged_host *host = s->cluster.host;
@@ -271,8 +279,17 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
                                  s->cluster.storage, name, s->cluster.storage, name,
                                  note->base + strlen(ROLLBACK_PREFIX));
         r = image_check_unused(s, look, name, "undo an interrupted import into", err);
+        if (r >= 0 && !watchers_is_locker(look, note->client))
+                return error_set(err, -EUCLEAN,
+                                 "storage '%s': an import into '%s' was interrupted, and another client may have "
+                                 "written since: discard both with `pvesm snapshot rollback %s:%s %s`, or keep the "
+                                 "data with `rados -p %s%s%s rmomapkey %s %s`",
+                                 s->cluster.storage, name, s->cluster.storage, name, note->base, s->pool,
+                                 s->namespace ? " -N " : "", s->namespace ?: "", NOTES, note->id);
         if (r >= 0)
                 r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);
+        if (r >= 0 && (r = note_import(s, image, note->id, note->base)) < 0) /* this may be interrupted, too */
+                r = image_fail(s, r, "undo an import into", name, err);
         if (r >= 0)
                 r = rebuild_map(s, image, name, err);
         if (r >= 0)
@@ -300,12 +317,15 @@ int image_open_whole(RbdStore *s, const char *name, const char *snap, enum image
                 r = note_find(s, id, &note);
         if (r < 0)
                 return image_fail(s, r, "check for interrupted imports into", name, err);
-        if (r > 0 && !(snap && str_skip(note.base, ROLLBACK_PREFIX))) {
+        if (r > 0) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
                 image_closep(&image);
                 image = NULL;
-                r = settle(s, &note, err);
-                if (r >= 0)
-                        r = image_open(s, name, snap, mode, &image, err);
+                r = settle(s, &note, &why);
+                if (r < 0 && !(snap && r == -EUCLEAN)) /* its snapshots are intact */
+                        return error_set_param(err, r, why.param, "%s", why.text);
+                r = image_open(s, name, snap, mode, &image, err);
         }
         if (r < 0)
                 return r;
@@ -474,7 +494,7 @@ static int before_change(Import *i, const DifferenceEnds *ends)
         r = store_fault(s, "rbd.receive.checked", i->err);
         if (r < 0)
                 return r;
-        r = note_set(s, rec->id, rec->spec->base);
+        r = note_import(s, i->image, rec->id, rec->spec->base);
         if (r < 0)
                 return image_fail(s, r, "record an import into", i->name, i->err);
         rec->is_noted = true;
@@ -583,7 +603,7 @@ int import_receive(RbdStore *s, const struct storaged_import_spec *spec, STORAGE
         if (r >= 0)
                 r = receive_finish(&rec);
         if (r < 0 && rec.is_noted && take_back(s, i->image, i->name, spec->base, &unused) >= 0)
-                (void) note_remove(s, rec.id); /* if this fails, the next user of the image does both */
+                (void) note_remove(s, rec.id); /* if this fails, the next user of the image finds the note */
         image_closep(&i->image);
         pipe_deinit(&i->pipe);
         if (r == -EBADMSG && !why.text[0])

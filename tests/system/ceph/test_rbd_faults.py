@@ -513,6 +513,25 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         d.pvesm("import", copy, "rbd+size", chain, "--base", "s1", "--with-snapshots", "1")
         self.holds(d, copy, 4)
 
+    def test_an_import_is_not_undone_if_another_client_has_written(self):
+        d, v, copy = self.source_and_copy()
+        one = self.export(d, v, "one", "--base", "s1", "--snapshot", "s2")
+        pool = d.get("/storage/kube")["pool"]
+        for note in "s1@4711", "s1":  # the second is that of 0.3.0
+            with self.subTest(note):
+                self.python("""
+ctx = io(sys.argv[1])
+with rbd.Image(ctx, 'vm-200-disk-0') as image, rados.WriteOpCtx() as op:
+    ctx.set_omap(op, (image.id(),), (sys.argv[2].encode(),))
+    ctx.operate_write_op(op, 'rbd_storaged_imports')
+    image.write(bytes([9]) * 512, 0)
+""", pool, note)
+                self.assertIn(f"`pvesm snapshot rollback {copy} s1`", d.pvesm("activate", copy, check=False).err)
+                self.inside("qemu-io", "-f", "raw", "-cread -P 9 0 512", d.path(copy))
+                d.pvesm("snapshot", "rollback", copy, "s1")
+        d.pvesm("import", copy, "rbd+size", one, "--base", "s1")
+        self.holds(d, copy, 2)
+
     def test_killed_while_differences_come_in(self):
         d, v, copy = self.source_and_copy()
         one = self.export(d, v, "one", "--base", "s1", "--snapshot", "s2")
@@ -531,6 +550,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
                 self.holds(d, copy, 1)
                 self.assertEqual(self.names(d, copy), ["s1"])
                 wait_until(lambda d=d: d.request("POST", d.at("kube", "/deactivate"), dict(volume=copy)).status == 200, "nobody has it open", 90, 1)
+                wait_until(lambda d=d: d.pvesm("snapshot", "rollback", copy, "s1", check=False).rc == 0, "the killed client is gone", 90, 1)
         d.stop()
         d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.receive.done=kill"})
         self.assertNotEqual(d.pvesm("import", copy, "rbd+size", one, "--base", "s1", check=False).rc, 0)
