@@ -22,6 +22,7 @@
 
 #define TEXT_MAX 8192
 #define MODPROBE_MS 30000
+#define MODPROBE_MAX "120s"
 
 /* A module has its directory before it is ready. One that is built in has no state, and modprobe succeeds for it. */
 static bool is_loaded(const char *module)
@@ -34,7 +35,8 @@ static bool is_loaded(const char *module)
 
 int ceph_kernel_load(CephCluster *c, const char *module, STORAGED_ERR)
 {
-        const char *argv[] = { "modprobe", module, NULL };
+        /* In its own session it outlives the deadline of a status call, which is too short on a busy node. */
+        const char *argv[] = { "setsid", "--fork", "--wait", "timeout", MODPROBE_MAX, "modprobe", module, NULL };
         const struct storaged_proc proc = {
                 .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = MODPROBE_MS
         };
@@ -48,6 +50,8 @@ int ceph_kernel_load(CephCluster *c, const char *module, STORAGED_ERR)
         free(result.out);
         if (r >= 0 && result.status == 0)
                 return 0;
+        if (r == -ETIMEDOUT || r == -ECANCELED)
+                return error_set(err, r, "the kernel module %s is still loading: try again in a moment", module);
         return error_set(err, -EOPNOTSUPP, "can't load the kernel module %s (%.300s): install it, or set %s", module,
                          r < 0 ? why.text : result.last_error, strcmp(module, "rbd") == 0 ? "krbd 0" : "fuse 1");
 }

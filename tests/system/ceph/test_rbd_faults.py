@@ -3,8 +3,10 @@
 """The rbd storage while its cluster fails: every call ends soon and says what is wrong, other storages don't notice, and it
 comes back by itself. Workers killed between steps leave nothing half-made."""
 import concurrent.futures
+import fcntl
 import json
 import os
+import pathlib
 import sys
 import time
 
@@ -200,6 +202,20 @@ class OneOfEach(FaultCase):
         path = self.d.path(self.volume())
         self.assertNotIn("auth_supported", path)
         self.inside("qemu-img", "info", path)
+
+    def test_a_slow_modprobe_may_finish(self):
+        if os.path.exists("/sys/module/rbd"):
+            self.skipTest("the module rbd is loaded")
+        modprobe = pathlib.Path(self.tmp, "modprobe")
+        modprobe.write_text('#!/bin/sh\nmkdir "$0.first" && ended=$0.ended\nflock -s "$0" touch "${ended:-$0.later}"\n')
+        modprobe.chmod(0o755)
+        self.d.stop()
+        d = self.start_daemon(env={"PATH": f"{self.tmp}:{os.environ['PATH']}"})
+        with modprobe.open() as gate:
+            fcntl.flock(gate, fcntl.LOCK_EX)
+            d.pvesm("set", "kube", "--krbd", "1")
+            wait_until(lambda: modprobe.with_suffix(".first").exists() and "is still loading" in d.status("kube").get("reason", ""), "the reason", 60)
+        wait_until(modprobe.with_suffix(".ended").exists, "the first modprobe ends")
 
     def test_no_secret_is_leaked(self):
         secret = self.admin_keyring().split("key = ")[1].split()[0]
