@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "core/config/foreign.h"
 #include "core/job/duty.h"
 #include "core/ha/store/store.h"
 #include "core/monitor/alarms.h"
@@ -250,11 +251,15 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
         w->volume_bytes = json_get_uint(sums, "bytes", 0);
 }
 
-/* The probes of these types, which need no guest's rights, also serve as the timer. */
-bool rounds_always_inspect(const StorageConfig *s)
+/*
+ * The probes of these types, which need no guest's rights, also serve as the timer. An inspection of files reads every
+ * image while starts wait, and on Proxmox VE it can find nothing that locks QEMU out.
+ */
+bool rounds_always_inspect(const Core *c, const StorageConfig *s)
 {
         return s->type && s->type->is_probed && s->is_shared && (s->contents & STORAGED_CONTENT_IMAGES) &&
-               (s->type->naming == STORAGED_NAMING_FILE || s->type->naming == STORAGED_NAMING_RBD);
+               (s->type->naming == STORAGED_NAMING_RBD ||
+                (s->type->naming == STORAGED_NAMING_FILE && !schema_is_beside_pve(c->schema)));
 }
 
 static bool is_due(const Monitor *m, const WatchedStorage *w)
@@ -265,7 +270,7 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
         if (!s)
                 return false;
         if (!rounds_are_wanted(m))
-                return rounds_always_inspect(s) &&
+                return rounds_always_inspect(m->core, s) &&
                        (w->asked_usec == 0 ||
                         now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
         /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */

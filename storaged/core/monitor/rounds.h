@@ -22,7 +22,7 @@ void rounds_request(Monitor *m);
 void rounds_begin(Monitor *m);
 
 /* Whether it is inspected even on a node that is not monitored, because its state depends on the result. */
-bool rounds_always_inspect(const StorageConfig *s);
+bool rounds_always_inspect(const Core *c, const StorageConfig *s);
 /* Inspects that storage soon, if it is due. */
 void rounds_request_inspection(Monitor *m, const char *id);
 /* A user has got these findings from its plugin. The status must not contradict them. */

@@ -114,7 +114,7 @@ static void add_inspected(Problems *list, const StorageConfig *s, const WatchedS
         bool is_monitored = rounds_are_wanted(list->core->monitor);
         AUTO_JSON *inspected = NULL;
 
-        if (w->health && (is_monitored || rounds_always_inspect(s)))
+        if (w->health && (is_monitored || rounds_always_inspect(list->core, s)))
                 (void) json_parse(w->health, strlen(w->health), &inspected);
         if (!inspected || !is_monitored)
                 problem_undecided(list, "health-check", s->id);
