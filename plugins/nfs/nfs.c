@@ -388,6 +388,18 @@ static int find_fresh_mount(Nfs *n, MountInfo *ret, STORAGED_ERR)
         return find_mount(n, true, ret, err);
 }
 
+/* NFSv4 reuses its connection to another address of the server. From there, the path may be the directory below. */
+static int accept_new_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
+{
+        if (mount_is_of_export(m, n->export_path) && !is_our_export(n, m))
+                return error_set_param(err, -EBUSY, "server",
+                                       "storage '%s': the kernel already reaches this server at %s, where it does not "
+                                       "get export '%s': export it to that network, too",
+                                       n->fs.storage, m->addr, n->export_path);
+        remember_mount(n, m);
+        return 0;
+}
+
 static int nfs_activate_storage(void *self, STORAGED_ERR)
 {
         Nfs *n = self;
@@ -409,9 +421,10 @@ static int nfs_activate_storage(void *self, STORAGED_ERR)
                 if (r < 0)
                         return r;
                 if (mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1)
-                        remember_mount(n, &m); /* the kernel may show another address for it */
+                        r = accept_new_mount(n, &m, err);
         }
-        r = nfs_reach(&n->fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        if (r >= 0)
+                r = nfs_reach(&n->fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
         if (r == 0)
                 r = filestore_activate(&n->fs, err);
         if (r < 0 && !was_mounted)
