@@ -162,10 +162,9 @@ static int check_free(RbdStore *s, const char *name, char id[static IMAGE_ID_MAX
         return r < 0 ? image_fail(s, r, "open", name, err) : 0;
 }
 
-/* After a timeout the daemon would repeat the removal, when a new volume may have the name. */
 static int fail_after_move(const char *name, const struct storaged_error *why, STORAGED_ERR)
 {
-        return error_set(err, why->code == -ETIMEDOUT ? -EIO : why->code,
+        return error_set(err, why->code,
                          "volume '%s' is removed, but its space is not free yet; `pvesm repair` tries again: %.400s",
                          name, why->text);
 }

@@ -382,14 +382,17 @@ static int pause_for_storage(Job *j, void *request, json_object **ret, struct st
 
 /*
  * If one OSD of many hangs, only the calls that need it time out. Starts and changes of a volume then begin again, and
- * leave their locks to others meanwhile. A second alloc or clone could make a second volume.
+ * leave their locks to others meanwhile. A second alloc or clone could make a second volume, and a call that gives up
+ * a name could hit the volume that has taken it since.
  */
 static bool repeat_after_stall(VolumeJob *j, const struct storaged_error *err)
 {
         const StorageConfig *s = config_find(j->core->config, j->storage);
         bool is_change = volume_op_has(j->op, OP_WRITES) && volume_op_has(j->op, OP_LOCKED);
+        bool frees_name = j->op == &volume_ops[VOLUME_FREE] || j->op == &volume_ops[VOLUME_RENAME] ||
+                          j->op == &volume_ops[VOLUME_TEMPLATE];
 
-        if (err->code != -ETIMEDOUT || j->is_stopped || now_usec() >= j->repeat_until_usec ||
+        if (err->code != -ETIMEDOUT || frees_name || j->is_stopped || now_usec() >= j->repeat_until_usec ||
             !(is_change || j->op == &volume_ops[VOLUME_ACTIVATE]) || !storage_has_follow_ups(s))
                 return false;
         if (storage_get_status(j->core, s)->state == STORAGE_UNRESPONSIVE && !storage_may_be_stalled(j->core, s->id))

@@ -250,7 +250,7 @@ class TwoOsds(CephTest):
             return self.mon("osd map", pool=pool, object=name)["acting_primary"]
         vmid = next(n for n in range(100, 1000) if osd_of(f"rbd_id.vm-{n}-disk-0") != osd_of("rbd_directory"))
         volume, osd = self.d.alloc("kube", vmid=vmid, size="4096"), 1 - osd_of("rbd_directory")
-        for words in ("snapshot", "add", volume, "s1"), ("resize", volume, "8M"), ("free", volume):
+        for words in ("snapshot", "add", volume, "s1"), ("resize", volume, "8M"):
             with self.subTest(words[0]), concurrent.futures.ThreadPoolExecutor() as threads:
                 ceph.osd_stop(self.lab, osd)
                 try:
@@ -259,6 +259,12 @@ class TwoOsds(CephTest):
                 finally:
                     ceph.osd_resume(self.lab, osd)
                 change.result()
+        ceph.osd_stop(self.lab, osd)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            try:  # a second try could hit a new volume of that name
+                self.assertNotEqual(threads.submit(self.d.pvesm, "free", volume, check=False).result(timeout=3 * SOON).rc, 0)
+            finally:
+                ceph.osd_resume(self.lab, osd)
 
 
 class Steps(CephTest):
