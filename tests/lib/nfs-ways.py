@@ -327,6 +327,9 @@ def a_user_of_qemu_that_is_locked_out():
         health = pvesm("health", f"user{i}", check=False).stdout
         assert ("QEMU_USER_DENIED" in health) == (options == "root_squash"), (options, health)
         pvesm("remove", f"user{i}")
+        trial = pvesm("add", "nfs", "trial", "--server", "127.0.0.1", "--export", f"/tmp/user{i}", "--options", "vers=3,nolock",
+                      "--content", "images", "--dry-run", "--output-format", "json").stdout
+        assert ("QEMU's user" in trial) == (options == "root_squash"), (options, trial)
     run("rm", "-r", ROOT + "/etc/libvirt")
 
 
