@@ -92,6 +92,18 @@ def a_server_with_two_addresses():
     run("umount", "/mnt/second")
 
 
+def an_export_for_the_second_address_only():
+    """Over the connection of the storage `first`, the server shows the empty directory below it."""
+    os.makedirs("/tmp/only")
+    run("ip", "address", "add", "192.0.2.1/32", "dev", "lo")
+    run("mount", "-t", "tmpfs", "tmpfs", "/srv/tmp/only")
+    for fsid, path in (0, "/srv"), (32, "/srv/tmp/only"):
+        run("exportfs", "-i", "-o", f"{EXPORT},fsid={fsid}", "192.0.2.1:" + path)
+    r = pvesm("add", "nfs", "only", "--server", "192.0.2.1", "--export", "/tmp/only", "--path", "/mnt/only", "--content", "iso",
+              "--options", "vers=4.2", check=False)
+    assert "already reaches this server" in r.stdout + r.stderr and not mounted("/mnt/only"), (r, mounted("/mnt/only"))
+
+
 def options_that_are_not_in_effect():
     """What is mounted stays as it is: `doctor` and the storage's health tell."""
     def codes():
@@ -374,7 +386,8 @@ os.setpgid(0, 0)  # the automounter's group, which autofs lets pass; storaged is
 os.makedirs(ROOT, exist_ok=True)
 os.environ["STORAGED_ROOT"] = ROOT
 daemon = Daemon()
-for case in (a_file_system_below_the_export, a_server_with_two_addresses, options_that_are_not_in_effect, an_automount,
+for case in (a_file_system_below_the_export, a_server_with_two_addresses, an_export_for_the_second_address_only,
+             options_that_are_not_in_effect, an_automount,
              an_automount_that_fails, a_directory_of_another_user, a_stale_mount, an_export_that_turns_read_only, a_busy_mount,
              root_squash, names_that_another_client_has_changed, images_that_root_cannot_read, a_user_of_qemu_that_is_locked_out,
              another_kind_of_security, a_full_export):

@@ -15,7 +15,8 @@ from harness import BUILD, REPO, main
 from labcase import machine
 
 LIB = os.path.join(REPO, "tests", "lib")
-CASES = ["a_file_system_below_the_export", "a_server_with_two_addresses", "options_that_are_not_in_effect", "an_automount", "an_automount_that_fails",
+CASES = ["a_file_system_below_the_export", "a_server_with_two_addresses", "an_export_for_the_second_address_only",
+         "options_that_are_not_in_effect", "an_automount", "an_automount_that_fails",
          "a_directory_of_another_user", "a_stale_mount", "an_export_that_turns_read_only", "a_busy_mount", "root_squash",
          "names_that_another_client_has_changed", "images_that_root_cannot_read", "a_user_of_qemu_that_is_locked_out", "another_kind_of_security",
          "a_full_export"]
