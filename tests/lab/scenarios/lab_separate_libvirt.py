@@ -117,7 +117,7 @@ class Story(SeparateWords, HaWords):
 
     def leave(self, target):
         options = f"n3 --storage solo {target}"
-        self.refuses(f"plan {options}", "HA configuration")
+        self.refuses(f"plan {options}", "HA resource vm:web")
         self.sh(1, "pvesm ha remove vm:web")
         self.refuses(f"plan {options}", "snapshots")
         self.sh(3, "virsh destroy db")
