@@ -343,7 +343,8 @@ class ThreeNodes(InstallCase):
         self.sh("systemd-run --unit guests --remain-after-exit -p After=storaged.service -p ExecStop='/bin/sleep 5' true", 3)
         systemd.power_off(self.lab, 3)
         self.fault("split", "1,2", "3")
-        self.fault("boot", 3)
+        node.boot(self.lab, 3)
+        node.wait_ready(self.lab, 3)  # systemd finishes only with quorum, because lvmlocks waits for it
         wait_until(lambda: "without quorum" in self.on(3, "pvesm status --storage san --output-format json", timeout=SLOW)[1],
                    "the locks wait for quorum", 600, 1)
         self.assertNotIn("lvm_", self.sh("ls /sys/kernel/dlm", 3))
