@@ -11,7 +11,8 @@ static const struct storaged_traits cephfs_traits = {
         .flags = STORAGED_TRAIT_CONTENT_DIRS | STORAGED_TRAIT_MOUNTED | STORAGED_TRAIT_TRIAL_WRITE,
         .location = "{path}",
         .source = "fs-name subdir monhost",
-        .revoke_remedy = "limit the storage's Ceph user to the other side's addresses, with 'network' in its osd caps",
+        .revoke_remedy =
+                "limit the storage's Ceph user to the other side's addresses, with 'network' in its mds and osd caps",
         .health_remedy = "run `pvesm ceph health` for details",
         .cluster_id_length = 36,
 };
