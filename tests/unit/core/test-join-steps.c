@@ -19,7 +19,8 @@
 #define BACKUP "/var/lib/storaged/before"
 #define STOP "disable clusterfs\nstop clusterfs\ndisable corosync\nstop corosync\n"
 #define START "enable corosync\nstart corosync\nenable clusterfs\nstart clusterfs\n"
-#define FROM_SYNC "tree\ncertificates\nannounce\nvote\n"
+#define DROPPED "separate.json\nisolate\nfence-devices.json\n"
+#define FROM_SYNC "tree\ncertificates\n" DROPPED "announce\nvote\n"
 
 static const char *crash_at;
 
@@ -76,8 +77,8 @@ int __wrap_ready_check_certificates(Job *j, void *unused, struct storaged_error 
 int __wrap_job_run(Job *j, const char *const *argv, unsigned timeout_s, ProcResult *ret, struct storaged_error *err);
 int __wrap_job_run(Job *j, const char *const *argv, unsigned timeout_s, ProcResult *ret, struct storaged_error *err)
 {
-        (void) j, (void) argv, (void) timeout_s, (void) ret;
-        return call("announce", err);
+        (void) j, (void) timeout_s, (void) ret;
+        return call(str_eq(argv[0], "rm") ? basename(argv[4]) : "announce", err);
 }
 
 int __wrap_job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err);
@@ -199,7 +200,7 @@ static void restart_continues_with_the_interrupted_step(void **state)
         (void) state;
         crash_at = "certificates";
         (void) play_job(join);
-        assert_string_equal(restart(), "certificates\nannounce\nvote\n");
+        assert_string_equal(restart(), "certificates\n" DROPPED "announce\nvote\n");
         is_member();
         assert_string_equal(restart(), "");
 }
