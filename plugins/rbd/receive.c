@@ -192,20 +192,28 @@ int image_roll_back(RbdStore *s, rbd_image_t image, const char *name, const char
         return r < 0 ? image_fail(s, r, "finish the rollback of", name, err) : 0;
 }
 
+/* 1 if the image has a note, else 0. */
+static int note_of_image(RbdStore *s, rbd_image_t image, const char *name, Note *ret, STORAGED_ERR)
+{
+        char id[ID_MAX] = "";
+        int r = rbd_get_id(image, id, sizeof(id));
+
+        if (r >= 0)
+                r = note_find(s, id, ret);
+        return r < 0 ? image_fail(s, r, "check for interrupted imports into", name, err) : r;
+}
+
 /* 1: a rollback has stopped, and nobody has written since. -EBUSY: the same, but the image is still open. */
 static int find_stopped_rollback(RbdStore *s, const char *name, Note *note, STORAGED_ERR)
 {
         AUTO(image_closep) rbd_image_t look = NULL;
-        char id[ID_MAX] = "";
         int r = image_open(s, name, NULL, IMAGE_READ, &look, err);
 
         if (r < 0)
                 return r;
-        r = rbd_get_id(look, id, sizeof(id));
-        if (r >= 0)
-                r = note_find(s, id, note);
+        r = note_of_image(s, look, name, note, err);
         if (r < 0)
-                return image_fail(s, r, "check for interrupted imports into", name, err);
+                return r;
         if (r == 0 || !str_skip(note->base, ROLLBACK_PREFIX) || !watchers_is_locker(look, note->client))
                 return 0;
         return image_check_unused(s, look, name, "finish the rollback of", err) ?: 1;
@@ -307,16 +315,13 @@ int image_open_whole(RbdStore *s, const char *name, const char *snap, enum image
 {
         AUTO(image_closep) rbd_image_t image = NULL;
         Note note = { 0 };
-        char id[ID_MAX] = "";
         int r = image_open(s, name, snap, mode, &image, err);
 
         if (r < 0)
                 return r;
-        r = rbd_get_id(image, id, sizeof(id));
-        if (r >= 0)
-                r = note_find(s, id, &note);
+        r = note_of_image(s, image, name, &note, err);
         if (r < 0)
-                return image_fail(s, r, "check for interrupted imports into", name, err);
+                return r;
         if (r > 0) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
