@@ -34,6 +34,16 @@ def process_state(pid):
     return None if state in "ZX" else state
 
 
+def process_can_run(pid):
+    """Not while it is stopped, nor after SIGKILL: that wakes a stopped process into the state R, but only to exit."""
+    try:
+        status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
+    except OSError:
+        return False
+    is_killed = int(status["ShdPnd"], 16) & 1 << (signal.SIGKILL - 1)
+    return status["State"].split()[0] not in "TZX" and not is_killed
+
+
 class HaNode(FsNode):
     def __init__(self, lab, number):
         super().__init__(lab, number)
@@ -93,8 +103,7 @@ class HaNode(FsNode):
         return None
 
     def runs(self, name):
-        """Not while it is paused."""
-        return process_state(self.pid_of(name)) not in (None, "T")
+        return process_can_run(self.pid_of(name))
 
     def starts_of(self, name):
         path = self.units / f"{name}.starts"
