@@ -299,7 +299,11 @@ class Full(SnapshotCase):
     def test_the_next_storaged_does_not_resume_it_half_way(self):
         guest = self.stalled(Drive, "s1")
         self.addCleanup(self.restart_storaged)
-        self.die_at("merge.pending", f"pvesm snapshot remove {guest.volume} s1")
+        pid = self.stop_at("merge.pending=kill,merge.extended", f"pvesm snapshot remove {guest.volume} s1")
+        guest.qmp("cont")  # it must use up the room that it got for its flush, or it may be running again at the switch
+        guest.wait_state("io-error")
+        self.run_on(1, f"kill -CONT {pid}; while test -e /proc/{pid}/fd/0; do sleep 0.5; done")
+        self.assertEqual(guest.state(), "io-error")
         self.restart_storaged("merge.dismissed=error:5")
         self.assertIn("waiting", self.run_on(1, "lvremove -qy ibm/rest; pvesm guest resume || true"))
         self.assertEqual(guest.state(), "io-error")
