@@ -42,7 +42,8 @@ test('log in and add NFS by scan', async ({ visitor: page }) => {
 test('add ibm on a LUN with the wizard, erasing the data on it', async ({ page }) => {
   await on(1, `mkswap -L old /dev/mapper/${wwid(1)} && pvesm lun list --fresh 1`);
   await page.goto('/storage');
-  await choose(button(page, 'Add'), /^LUN/);
+  await choose(button(page, 'Add'), /^LVM /);
+  await press(page.locator('a[href="/storage/add/lun"]'));
   await press(page.getByRole('radio', { name: 'b00001' }), 'Space');
   expect(await button(page, 'Next').isDisabled()).toBe(true);
   await type(field(page, /end of the WWID/), 'b00001\n');

@@ -67,6 +67,41 @@ test('Add waits until each chosen node can use the storage', async ({ page }) =>
   expect(await control('api', 'GET', '/storage/spare')).toMatchObject({ nodes: 'n1,n2', shared: 1 });
 });
 
+test('a failure says where it happened', async ({ page }) => {
+  const now = Math.floor(Date.now() / 1000);
+  const scan = (node: string, status: string, starttime: number) => ({
+    upid: `UPID:${node}:`,
+    type: 'lunscan',
+    id: '',
+    user: 'admin@pve',
+    node,
+    status,
+    starttime,
+    endtime: now,
+  });
+  const tasks = [scan('n1', 'OK', now), scan('n2', 'timeout', now - 1)];
+  const summary = 'lvm: its worker was not ready after 12.3 s';
+  const late = { node: 'n2', severity: 'warning', code: 'CHECK_FAILED', object: 'lvm', summary, since: now };
+  await page.route('**/api2/**/cluster/tasks', (route) => route.fulfill({ json: { data: tasks } }));
+  await page.route('**/api2/**/doctor*', (route) => route.fulfill({ json: { data: [late] } }));
+  await page.goto('/storage');
+  await see(page.getByRole('contentinfo'), 'Failed: Rescan SAN (n2)');
+  await see(page, 'Last: Rescan SAN (n1), OK');
+  await see(page, /lvm on .*n2.* could not be checked/);
+  await checkThemes(page, 'failures');
+});
+
+test('Add has one entry for LVM, and the wizard keeps its address', async ({ page }) => {
+  await page.goto('/storage');
+  await button(page, 'Add').click();
+  await page.getByRole('menuitem', { name: /^example/ }).waitFor();
+  expect(await page.getByRole('menuitem', { name: /^(LUN|LVM) / }).count()).toBe(1);
+  await checkThemes(page, 'add-menu');
+  await page.getByRole('menuitem', { name: /^LVM / }).click();
+  await page.locator('a[href="/storage/add/lun"]').click();
+  await see(page, 'Which LUN?');
+});
+
 test('the form of another plugin comes from the schema', async ({ page }) => {
   await page.goto('/storage');
   await button(page, 'Add').click();
@@ -141,6 +176,10 @@ test('a lost node keeps its last figures, and without quorum nothing can be chan
   await page.goto('/cluster');
   await see(row(page, 'n2'), 'Fenced');
   await checkThemes(page, 'fenced-node');
+  await link(page, 'Members').click();
+  await see(page, 'Members of');
+  await see(row(page, 'n2'), 'Fenced');
+  await checkThemes(page, 'fenced-member');
   await page.unrouteAll();
   await page.goto('/nodes/n3/local/nodes');
   await control('stop_node', 2);

@@ -300,6 +300,12 @@ export const roleHelp = catalogue({
     '禁止一切，无论其他角色',
     'нічого, попри інші ролі',
   ],
+  PVEAdmin: [
+    'manage storages, guests and users',
+    'Speicher, Gäste und Benutzer verwalten',
+    '管理存储、客户机和用户',
+    'керувати сховищами, машинами й користувачами',
+  ],
   PVEAuditor: [
     'look, but not change',
     'ansehen, aber nicht ändern',
@@ -318,12 +324,27 @@ export const roleHelp = catalogue({
     '查看存储、创建卷',
     'бачити сховища, створювати томи',
   ],
+  PVEPoolAdmin: ['manage pools', 'Pools verwalten', '管理资源池', 'керувати пулами'],
+  PVEPoolUser: ['see pools', 'Pools sehen', '查看资源池', 'бачити пули'],
+  PVESysAdmin: [
+    'see nodes, manage HA',
+    'Knoten sehen, HA verwalten',
+    '查看节点、管理 HA',
+    'бачити вузли, керувати HA',
+  ],
+  PVETemplateUser: ['see guests', 'Gäste sehen', '查看客户机', 'бачити машини'],
   PVEUserAdmin: ['manage users', 'Benutzer verwalten', '管理用户', 'керувати користувачами'],
   PVEVMAdmin: [
     'manage guests and their disks',
     'Gäste und ihre Disks verwalten',
     '管理客户机及其磁盘',
     'керувати машинами та їхніми дисками',
+  ],
+  PVEVMUser: [
+    'start and stop guests, use their backups',
+    'Gäste starten und stoppen, ihre Backups nutzen',
+    '启停客户机、使用其备份',
+    'запускати й зупиняти машини, користуватися їхніми копіями',
   ],
 });
 

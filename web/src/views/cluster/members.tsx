@@ -15,7 +15,8 @@ import {
   removeAction,
   showSecret,
 } from '../../parts/manage';
-import { Named, StateText } from '../../parts/state';
+import { Named } from '../../parts/state';
+import { NodeState } from './node-table';
 import { s } from './setup-texts';
 import { t } from './texts';
 
@@ -97,12 +98,7 @@ export function Members() {
       rowKey={({ name }) => name}
       columns={[
         { title: word('node'), cell: ({ name }) => <Named to={path`/nodes/${name}`} name={name} /> },
-        {
-          title: word('state'),
-          cell: ({ online }) => (
-            <StateText state={online ? 'ok' : 'off'}>{online ? t('online') : word('offline')}</StateText>
-          ),
-        },
+        { title: word('state'), cell: (node) => <NodeState node={node} /> },
         { title: m('address'), wideOnly: true, cell: ({ ip }) => ip },
         { title: t('votes'), wideOnly: true, cell: ({ votes }) => votes },
       ]}

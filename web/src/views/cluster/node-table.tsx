@@ -9,8 +9,10 @@ import { t } from './texts';
 import type { Finding, StorageRow, Workers } from './types';
 import { useIsFenced } from './use-fence';
 
-function NodeState({ node, rows }: { node: ClusterNode; rows: StorageRow[] }) {
-  const silent = rows.find((row) => row.node_reason);
+export function NodeState({ node }: { node: ClusterNode }) {
+  const silent = useStorageRows().data?.find(
+    (row) => row.node === node.name && row.state !== 'disabled' && row.node_reason,
+  );
   const since = node.online ? silent?.node_since : (node.since ?? silent?.node_since);
   const isFenced = useIsFenced(node.name);
   if (node.online && isFenced) return <StateText state="warning">{t('fenced')}</StateText>;
@@ -54,7 +56,7 @@ export function NodeTable({ findings = [] }: { findings?: Finding[] }) {
       : t('active', { n: rows.filter((row) => row.active).length, all: rows.length });
   const columns: Column<ClusterNode>[] = [
     { title: word('node'), cell: ({ name }) => <Named to={path`/nodes/${name}`} name={name} /> },
-    { title: word('state'), cell: (node) => <NodeState node={node} rows={rowsOf(node)} /> },
+    { title: word('state'), cell: (node) => <NodeState node={node} /> },
     { title: t('votes'), width: 8, wideOnly: true, cell: ({ votes }) => votes },
     { title: t('address'), wideOnly: true, cell: ({ ip }) => ip },
     { title: t('storages'), cell: (node) => tellActive(rowsOf(node)) },

@@ -113,3 +113,10 @@ test('a stopped drain belongs to its storage, and leads to its page', () => {
     { storage: 'old', action: { to: '/storage/old/drain' } },
   ]);
 });
+
+test('a check that has failed is one row, which names the nodes', () => {
+  const findings = ['n2', 'n3'].map((node, at) =>
+    problem('CHECK_FAILED', { node, object: 'lvm', summary: `lvm: late by ${at} s` }),
+  );
+  expect(troublesOfDoctor(findings, [])).toMatchObject([{ title: 'lvm on n2 and n3 could not be checked' }]);
+});

@@ -257,18 +257,28 @@ const storageOf = ({ storage, check, code, object, summary, action }: Problem) =
       ? object
       : undefined);
 
+const isUnchecked = ({ code, object }: Problem) =>
+  !!object && ['CHECK_FAILED', 'HEALTH_UNKNOWN'].includes(code);
+
 /** What only the doctor finds. */
 export const troublesOfDoctor = (findings: Problem[], known: Trouble[]): Trouble[] =>
   grouped(
     findings.filter((finding) => isProblem(finding) && !isRepeated(finding, known)),
-    ({ code, object, summary }) => ['doctor', code, object, summary],
+    (finding) => ['doctor', finding.code, finding.object, isUnchecked(finding) || finding.summary],
   ).map((group) => {
     const trouble = troubleOf(group);
     const [finding] = group[1];
-    const subject = finding.object ?? nodesOf(group[1]);
+    const nodes = nodesOf(group[1]);
+    const subject = finding.object ?? nodes;
     return {
       ...trouble,
       title: trouble.title.includes(subject) ? capitalized(trouble.title) : `${subject}: ${trouble.title}`,
+      ...(isUnchecked(finding) && {
+        title: t('unchecked', {
+          name: nodes && nodes !== subject ? storagesText('onNodes', { id: subject, nodes }) : subject,
+        }),
+        detail: sentences(trouble.title, trouble.detail),
+      }),
       storage: storageOf(finding),
       places: unique([...trouble.places, '/cluster']),
     };

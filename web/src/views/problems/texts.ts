@@ -3,6 +3,12 @@ import { catalogue } from '../../i18n';
 export const t = catalogue({
   showPaths: ['Show paths', 'Pfade anzeigen', '显示路径', 'Показати шляхи'],
   open: ['Open {name}', '{name} öffnen', '打开 {name}', 'Відкрити {name}'],
+  unchecked: [
+    '{name} could not be checked',
+    '{name} konnte nicht geprüft werden',
+    '无法检查 {name}',
+    'Не вдалося перевірити {name}',
+  ],
   lunsOn: [
     '{node} has lost paths to {n} LUNs',
     '{node} hat Pfade zu {n} LUNs verloren',

@@ -8,7 +8,7 @@ import { typeLabel } from './model';
 import { useStorageTypes } from './schema';
 import { t, typeSummaries } from './texts';
 
-const SHARED = ['lvm', 'lun', 'iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'glusterfs', 'zfs', 'multipath'];
+const SHARED = ['lvm', 'iscsi', 'nfs', 'cifs', 'rbd', 'cephfs', 'glusterfs', 'zfs', 'multipath'];
 const LOCAL = ['dir', 'lvmthin', 'zfspool'];
 
 /** Mounted when the menu opens, so that the first page does without the schema. */
@@ -16,13 +16,13 @@ function Types() {
   const served = useStorageTypes().data?.filter(({ plugin }) => plugin);
   const others = served?.map(({ type }) => type).filter((type) => !typeSummaries.has(type)) ?? [];
   const groups = [
-    [t('sharedTypes'), SHARED],
     [t('localTypes'), LOCAL],
+    [t('sharedTypes'), SHARED],
     [t('otherTypes'), others],
   ] as const;
 
   function item(name: string) {
-    const plugin = served?.find(({ type }) => type === (name === 'lun' ? 'lvm' : name));
+    const plugin = served?.find(({ type }) => type === name);
     const isMissing = served && !plugin;
     const summary = typeSummaries.has(name) ? typeSummaries(name) : plugin?.summary;
     return (

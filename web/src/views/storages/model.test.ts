@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StorageStatus } from '../../api/types';
-import { groupStorages, totalUsage } from './model';
+import { groupStorages } from './model';
 
 const row = (storage: string, node: string, more: Partial<StorageStatus> = {}): StorageStatus => ({
   storage,
@@ -75,9 +75,4 @@ test('a storage whose only node is offline is not called disabled', () => {
     row('a', 'n2', { node_reason: 'offline', node_since: 5 }),
   ]);
   expect(storage).toMatchObject({ condition: { label: 'Node does not answer' }, usage: { staleSince: 5 } });
-});
-
-test('shared space counts once', () => {
-  const rows = ['n1', 'n2'].flatMap((node) => [row('own', node), row('common', node, { shared: 1 })]);
-  expect(totalUsage(groupStorages(rows))).toEqual({ used: 30, total: 300 });
 });

@@ -184,10 +184,3 @@ export function groupStorages(rows: StorageStatus[], definitions: Definition[] =
       .sort((a, b) => rank(a) - rank(b) || compareNames(a.id, b.id))
   );
 }
-
-/** A shared storage counts once, a local one on each node. */
-export function totalUsage(storages: Storage[]) {
-  const rows = storages.flatMap(({ working, isShared }) => (isShared ? working.slice(0, 1) : working));
-  const sum = (figure: 'used' | 'total') => rows.reduce((bytes, row) => bytes + (row[figure] ?? 0), 0);
-  return { used: sum('used'), total: sum('total') };
-}

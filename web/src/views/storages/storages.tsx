@@ -1,7 +1,6 @@
 import { useMemo } from 'react';
 import { usePermissions } from '../../api/obstacle';
 import { hasPrivilege } from '../../api/permissions';
-import { sizeOf } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { type Column, DataTable } from '../../parts/data-table';
 import { Empty, QueryError } from '../../parts/feedback';
@@ -18,7 +17,7 @@ import { Problems } from '../problems/problems';
 import { useTroubles } from '../problems/use-troubles';
 import { useStorageActions } from './actions';
 import { AddMenu } from './add-menu';
-import { contentLabel, stateOf, type Storage, totalUsage } from './model';
+import { contentLabel, stateOf, type Storage } from './model';
 import { storageAddress } from './names';
 import { t } from './texts';
 import { useStorages } from './use-storages';
@@ -97,11 +96,6 @@ function NoStorages() {
   );
 }
 
-function summary(storages: Storage[]): string {
-  const { used, total } = totalUsage(storages);
-  return `${t('count', { n: storages.length })} ${total > 0 ? t('totalUsed', { space: sizeOf(used, total) }) : ''}`;
-}
-
 export function Storages() {
   const { storages, error } = useStorages();
   const { actionsOf, outcome } = useStorageActions();
@@ -129,7 +123,7 @@ export function Storages() {
   return (
     <>
       <Head title={word('storage')} actions={<AddMenu />}>
-        {storages ? summary(storages) : '\u00a0'}
+        {storages ? t('count', { n: storages.length }) : '\u00a0'}
         {isChecking && <span>{t('stillChecking')}</span>}
         {permissions && !hasPrivilege(permissions, 'Sys.Audit', '/') && <span>{t('fewerChecks')}</span>}
       </Head>

@@ -8,12 +8,6 @@ export const t = catalogue({
     '{n} 个存储。',
     { one: '{n} сховище.', few: '{n} сховища.', other: '{n} сховищ.' },
   ],
-  totalUsed: [
-    '{space} used on those that answer.',
-    '{space} belegt auf denen, die antworten.',
-    '有响应的存储已用 {space}。',
-    'На тих, що відповідають, зайнято {space}.',
-  ],
   used: ['{space} used', '{space} belegt', '已用 {space}', 'Зайнято {space}'],
   fullest: ['fullest, {node}:', 'max. {node}:', '最满 {node}：', 'макс. {node}:'],
   allNodes: ['all {n}', 'alle {n}', '全部 {n} 个', 'усі {n}'],
@@ -173,7 +167,6 @@ export const contents = catalogue({
 const everywhere = (name: string) => [name, name, name, name] as const;
 
 export const types = catalogue({
-  lun: ['LUN of a SAN', 'LUN eines SAN', 'SAN 的 LUN', 'LUN у SAN'],
   dir: ['Directory', 'Verzeichnis', '目录', 'Каталог'],
   nfs: everywhere('NFS'),
   iscsi: everywhere('iSCSI'),
@@ -190,12 +183,6 @@ export const types = catalogue({
 });
 
 export const typeSummaries = catalogue({
-  lun: [
-    'A LUN becomes a volume group that all nodes share',
-    'Eine LUN wird zur Volume-Gruppe für alle Knoten',
-    '将 LUN 用作所有节点共享的卷组',
-    'LUN стає спільною групою томів для всіх вузлів',
-  ],
   nfs: [
     'An export of a file server',
     'Ein Export eines Dateiservers',

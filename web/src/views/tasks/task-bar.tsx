@@ -17,7 +17,7 @@ export function TaskBar() {
   const [newest] = running;
   const last = tasks?.[running.length];
   const [failed] = useUnseenFailures();
-  const failure = failed && `${taskWord('failed')}: ${nameOf(failed)}`;
+  const failure = failed && `${taskWord('failed')}: ${titleOf(failed)} (${failed.node})`;
   useEffect(() => {
     if (failure) announce(failure);
   }, [failure]);
@@ -39,7 +39,7 @@ export function TaskBar() {
       <span className="last-task dim varies">
         {last && (
           <>
-            {taskWord('last', { task: nameOf(last), outcome: taskWord(outcomeOf(last)) })}{' '}
+            {taskWord('last', { task: `${nameOf(last)} (${last.node})`, outcome: taskWord(outcomeOf(last)) })}{' '}
             <Ago time={last.endtime ?? last.starttime} />
           </>
         )}
