@@ -1,7 +1,7 @@
 // One storage and its volumes. The scene is in tests/web/test_one_node.py.
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { checkAccessibility, checkView, control, expect, test } from './harness';
+import { checkAccessibility, checkThemes, checkView, control, expect, test } from './harness';
 import { button, choose, confirm, field, gone, link, row, see } from './locate';
 
 test('a guest is found, with its snapshots and the forecast of its storage', async ({ page }) => {
@@ -39,6 +39,20 @@ test('rolling back restores the data of the snapshot', async ({ page }) => {
   await gone(button(page, 'Roll back: good'));
   await link(page.getByRole('main'), 'Tasks').click();
   await see(page.getByRole('table', { name: 'Tasks' }), name);
+});
+
+test('a new volume needs no number, and shows its path', async ({ page }) => {
+  await page.goto('/storage/fast');
+  for (const vmid of [100, 102]) {
+    await button(page, 'Create volume').click();
+    await page.getByPlaceholder(`${vmid}, for a new guest`).waitFor();
+    if (vmid === 100) await checkThemes(page, 'create-volume');
+    await confirm(page, { 'Size (GiB)': '1' });
+  }
+  await button(page, 'Details of vm-102-disk-0.raw').click();
+  await page.getByText('/srv/fast/images/102/vm-102-disk-0.raw').scrollIntoViewIfNeeded();
+  await checkThemes(page, 'volume-path');
+  for (const vmid of [100, 102]) await control('pvesm', 'free', `fast:${vmid}/vm-${vmid}-disk-0.raw`);
 });
 
 test('a volume is created, resized, renamed, cloned and removed', async ({ page }) => {

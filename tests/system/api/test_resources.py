@@ -87,6 +87,12 @@ class OneNode(DaemonTest):
         self.write("nodes/n1/lxc/104.conf")
         self.refused(self.d.request("GET", "/cluster/nextid"), 409)
 
+    def test_next_id_for_a_volume(self):
+        self.write("nodes/n1/qemu-server/100.conf")
+        self.d.add_dir("elsewhere")
+        self.d.alloc("elsewhere", 101)
+        self.assertEqual(self.d.get(self.d.at("local", "/nextid")), 102)
+
     def test_options(self):
         self.assertEqual(self.d.get("/cluster/options"), {})
         self.write("datacenter.cfg", "\ufeffmax_workers: 4\r\n# a: b\nnonsense\nmigration: secure,network=10.0.0.0/8\nregistered-tags: a;b")

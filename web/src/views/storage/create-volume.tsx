@@ -11,7 +11,11 @@ import { t } from './texts';
 import { GuestField, SizeField } from './volume-dialogs';
 
 export function CreateVolume({ site, onClose }: { site: Site; onClose: () => void }) {
-  const [vmid, setVmid] = useState('');
+  const [typedVmid, setVmid] = useState('');
+  // Without this privilege, the user would not see a disk with a new number.
+  const route = site.obstacle('Datastore.Allocate') ? undefined : `${site.route}/nextid`;
+  const free = useApi<number>(route, {}, { gcTime: 0 }).data?.toString();
+  const vmid = typedVmid || (free ?? '');
   const [gibibytes, setGibibytes] = useState('');
   const definition = useApi<Definition[]>('/storage').data?.find(
     ({ storage }) => storage === site.storage.id,
@@ -42,7 +46,12 @@ export function CreateVolume({ site, onClose }: { site: Site; onClose: () => voi
         ...(format ? ['--format', format] : []),
       )}
     >
-      <GuestField value={vmid} onChange={setVmid} />
+      <GuestField
+        value={typedVmid}
+        onChange={setVmid}
+        isRequired={!free}
+        placeholder={free && t('freeId', { id: free })}
+      />
       <SizeField label={`${word('size')} (GiB)`} value={gibibytes} onChange={setGibibytes} />
       {formats.length > 1 && (
         <SelectField

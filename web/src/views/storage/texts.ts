@@ -80,6 +80,7 @@ export const t = catalogue({
   reallyUsed: ['Really used', 'Belegt', '实际占用', 'Зайнято'],
   openOn: ['Open on', 'Geöffnet auf', '打开于', 'Відкрито на'],
   noHolder: ['none found', 'kein Nutzer gefunden', '未发现使用者', 'користувачів не знайдено'],
+  path: ['Path', 'Pfad', '路径', 'Шлях'],
   volumeId: ['Volume ID', 'Volume-ID', '卷 ID', 'ID тому'],
   format: ['Format', 'Format', '格式', 'Формат'],
   cloneOf: ['Clone of', 'Klon von', '克隆自', 'Клон від'],
@@ -156,6 +157,12 @@ export const t = catalogue({
   isOpen: ['{node} has it open', '{node} hat es geöffnet', '{node} 正在使用', 'Відкрито на {node}'],
   isProtected: ['It is protected', 'Es ist geschützt', '已受保护', 'Том захищено'],
   guestId: ['Guest ID', 'Gast-ID', '客户机 ID', 'ID машини'],
+  freeId: [
+    '{id}, for a new guest',
+    '{id}, für einen neuen Gast',
+    '{id}，用于新客户机',
+    '{id}, для нової машини',
+  ],
   nextFreeName: ['The next free name', 'Der nächste freie Name', '下一个可用名称', 'Наступна вільна назва'],
   growBy: ['Grow by (GiB)', 'Vergrößern um (GiB)', '增加 (GiB)', 'Збільшити на (GiB)'],
   currentSize: [

@@ -4,6 +4,7 @@ import type { Snapshot, Volume } from '../../api/types';
 import { size } from '../../i18n/format';
 import { word } from '../../i18n/words';
 import { QueryError } from '../../parts/feedback';
+import { CopyButton } from '../../parts/same-as';
 import { shortName } from '../storages/names';
 import { Notes } from './backups';
 import { Holders } from './holders';
@@ -66,8 +67,21 @@ function Snapshots({ site, volume }: Props) {
 }
 
 export function VolumeDetails({ site, volume }: Props) {
+  const path = useApi<{ path: string }>(
+    `${site.route}/path`,
+    { volume: volume.volid },
+    { enabled: site.isWorking },
+  ).data?.path;
   const facts = [
     [t('volumeId'), volume.volid],
+    [
+      t('path'),
+      path && (
+        <>
+          {path} <CopyButton text={path} />
+        </>
+      ),
+    ],
     [t('usedAs'), useUses(site).of(volume)?.map(tellUse).join(', ')],
     ...THIN_FIGURES.map(
       (figure) => [t(`thin-${figure}`), volume.space && size(volume.space[figure])] as const,

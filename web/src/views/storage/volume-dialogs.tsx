@@ -34,7 +34,7 @@ export const volumeTask = (
   run: () => finished(request(method, `${site.route}/${action}`, { volume: volume.volid, ...params })),
 });
 
-export const GuestField = (props: Pick<FieldProps, 'value' | 'onChange' | 'error'>) => (
+export const GuestField = (props: Omit<FieldProps, 'name' | 'label'> & { placeholder?: string }) => (
   <TextField name="vmid" label={t('guestId')} inputMode="numeric" isRequired {...props} />
 );
 
