@@ -1026,6 +1026,8 @@ my %EXTRA_PROPERTIES = (
 
     iscsi => { map { $_ => 'string' } qw(portals username mutual-username discovery-username discovery-mutual-username) },
 
+    zfs => { portals => undef }, # iscsi defines it
+
     glusterfs => { map { $_ => 'string' } qw(volume server2 transport) },
 );
 
@@ -1135,7 +1137,7 @@ sub property_methods {
         properties => sub {
             my %taken = map { $_ => 1 } map { shared_properties($builtins{$_} // $plugins->{$_}) } keys %$plugins;
             my %added = map { $_ => { type => $extra->{$_}, description => "See storaged-$type(7).", %{ $RANGES{$_} // {} } } }
-                grep { !$taken{$_} } keys %$extra;
+                grep { $extra->{$_} && !$taken{$_} } keys %$extra;
 
             return { %added, $builtin->properties()->%* };
         },
@@ -1207,6 +1209,7 @@ sub replace {
         $type eq 'rbd' ? rbd_methods($builtin)  : (),
     );
 
+    %methods = property_methods($plugins, $type) if $type eq 'zfs'; # its guests never wait for storaged
     $builtins{$type} = $builtin;
     *{ qualify_to_ref($_, $class) } = $methods{$_} for keys %methods;
     @{ *{ qualify_to_ref('ISA', $class) } } = ($builtin);
@@ -1232,7 +1235,7 @@ sub api {
 sub register {
     my ($class) = @_;
     my $plugins = $class->private()->{plugins};
-    my @types   = grep { $plugins->{$_} } qw(dir nfs cifs iscsi lvm rbd);
+    my @types   = grep { $plugins->{$_} } qw(dir nfs cifs iscsi lvm rbd zfs);
 
     if (!$plugins->{multipath}) { # another plugin's type of that name is left alone
         $class->SUPER::register();

@@ -169,13 +169,10 @@ static const struct storaged_property properties[] = {
         { .name = "pool", .flags = FIXED },
         { .name = "portal", .flags = FIXED },
         { .name = "target", .flags = FIXED },
-        { .name = "bwlimit" },
+        SAN_STORE_PROPERTIES,
         { .name = "comstar_hg" },
         { .name = "comstar_tg" },
-        { .name = "content" },
-        { .name = "disable" },
         { .name = "lio_tpg" },
-        { .name = "nodes" },
         { .name = "nowritecache" },
         { .name = "sparse" },
         { .name = "zfs-base-path" },
@@ -208,7 +205,8 @@ static const struct storaged_traits traits = {
         .qemu_location = "iscsi:{target}",
         .source = "pool portal",
         .revoke_remedy = "remove that node's initiator name from the target, and replace the SSH key on the server",
-        .health_remedy = "check the network, and SSH and `zpool status` on the server",
+        .health_remedy = "check the network, and SSH and `zpool status` on the server; to do without a portal, name "
+                         "the others in 'portals'",
 };
 
 static struct storaged_plugin zfs_plugin = {

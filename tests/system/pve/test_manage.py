@@ -94,6 +94,15 @@ class Definitions(Pve):
         self.assertFalse(is_managed(self.d, "chap"))
         self.fails_with("does not serve type 'nvme'", "add", "nvme", "fast", *target)
 
+    def test_portals_of_zfs_need_the_plugin(self):
+        words = ("add", "zfs", "nas", "--portal", "127.0.0.1", "--target", "iqn.x", "--pool", "tank", "--blocksize", "16k",
+                 "--iscsiprovider", "LIO", "--lio_tpg", "tpg1", "--disable", 1, "--portals", "127.0.0.2")
+        self.fails_with("deletes the property 'portals'", *words)
+        install_plugin(self.root)
+        self.d.pvesm(*words)
+        self.assertEqual(self.d.get("/storage/nas")["portals"], "127.0.0.2")
+        self.assertFalse(is_managed(self.d, "nas"))
+
     def test_other_nodes_are_left_alone(self):
         os.unlink(self.root + "/usr/sbin/qm")
         install_plugin(self.root)

@@ -34,6 +34,7 @@ class Loading(DaemonTest):
 
     def test_multipath_and_auto_repair_survive_a_rewrite(self):
         text = "multipath: san\n\tcontent images\n\nrbd: pool\n\tauto-repair 0\n\tpool kube\n\nlvm: ibm\n\tvgname ibm\n\tbase san:36005076\n"
+        text += "\nzfs: nas\n\tblocksize 16k\n\tiscsiprovider LIO\n\tpool tank\n\tportal a\n\ttarget iqn.x\n\tportals b,c\n"
         r = perl("local $/; my $p = 'PVE::Storage::Plugin'; print $p->write_config('f', $p->parse_config('f', <STDIN>))", stdin=text.encode())
         self.assertEqual(r.err, "")
         self.assertLessEqual(set(text.splitlines()), set(r.out.splitlines()))
