@@ -86,6 +86,9 @@ void job_undo(Job *j);
 /* --- these wait */
 
 int job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
+/* A sleep that job_rouse(*timer) ends early. *timer is NULL before and after it; job_rouse() then does nothing. */
+int job_doze(Job *j, uint64_t usec, sd_event_source **timer, struct storaged_error *err);
+void job_rouse(sd_event_source *timer);
 /* Takes one more lock; is_local: only for this node. Release it with cluster_lock_release(). */
 int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, ClusterLock **ret,
              struct storaged_error *err);

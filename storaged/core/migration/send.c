@@ -18,7 +18,6 @@
 
 #define PATIENCE_USEC (20 * USEC_PER_SEC) /* of the task, with a node or a libvirtd that does not answer */
 #define PAUSE_USEC (200 * USEC_PER_MSEC)
-#define TRACES_USEC (20 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
 #define CANCEL_USEC (5 * USEC_PER_SEC)
 #define LOG_USEC (5 * USEC_PER_SEC)
@@ -30,7 +29,8 @@ typedef struct Sender {
         QmpHold hold;                    /* the process that has called libvirt */
         LocalHolds local_holds;
         Limit *limit;
-        uint64_t rate; /* that libvirt has */
+        sd_event_source *traces, *timer; /* of watch_traces() */
+        uint64_t rate;                   /* that libvirt has */
         uint64_t logged_usec;
         uint64_t stalled_usec; /* since when the guest is paused, or the migration cancelled */
         bool is_cancelled, is_looking;
@@ -46,6 +46,7 @@ static void sender_deinit(Sender *s)
         qmp_hold_deinit(&s->hold);
         local_holds_deinit(&s->local_holds);
         free(s->unfinished);
+        (void) sd_event_source_disable_unref(s->traces);
         s->limit = limit_free(s->limit);
 }
 
@@ -240,6 +241,7 @@ static int look(Job *j, Sender *s, struct storaged_error *err)
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *news = NULL;
         SourceFacts f = { 0 };
+        bool is_calling; /* then the helper has waited */
         int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
 
         if (r < 0 || s->m->state != MIGRATION_SENDING)
@@ -247,7 +249,8 @@ static int look(Job *j, Sender *s, struct storaged_error *err)
         if (json_get_string(news, "error"))
                 note_failure(s, -EIO, json_get_string(news, "error"));
         f.has_succeeded = str_eq(json_get_string(news, "call"), "succeeded");
-        f.is_migrating = str_eq(json_get_string(news, "call"), "running") || json_get_bool(news, "migrating", false);
+        is_calling = str_eq(json_get_string(news, "call"), "running");
+        f.is_migrating = is_calling || json_get_bool(news, "migrating", false);
         if (json_get_bool(news, "migrating", false))
                 steer(j, s, news);
         else if (!f.has_succeeded)
@@ -258,7 +261,7 @@ static int look(Job *j, Sender *s, struct storaged_error *err)
         f.is_active = d.is_active;
         f.end = d.end;
         s->verdict = migration_judge(&f);
-        return s->verdict == VERDICT_WAIT && !json_get(news, "call") ? job_sleep(j, PAUSE_USEC, err) : 0;
+        return s->verdict == VERDICT_WAIT && !is_calling ? job_sleep(j, PAUSE_USEC, err) : 0;
 }
 
 static void stop_relay(Job *j, Sender *s)
@@ -302,6 +305,7 @@ static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
         (void) err;
         s->unseen.code = look(j, s, &s->unseen);
         s->is_looking = false;
+        job_rouse(s->timer);
         return 0;
 }
 
@@ -312,11 +316,12 @@ static int watch_traces(Job *j, void *sender, struct storaged_error *err)
         int r = 0;
 
         job_undo(j); /* a stopped task waits for libvirt's answer, too */
+        s->traces = s->traces ?: traces_watch(job_get_core(j), &s->timer);
         while (r >= 0 && !traces_show_departure(job_get_core(j), s->m)) {
                 if (!s->is_looking)
                         return 0;
                 end_stall(j, s);
-                r = job_sleep(j, TRACES_USEC, err);
+                r = job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err);
         }
         return r < 0 ? r : enter_handing(j, s, err) ?: hand_over(j, s, err);
 }

@@ -72,6 +72,35 @@ void traces_forget_arrival(const Core *c, const Migration *m)
                 (void) fs_unlink(path); /* it also goes with the relay */
 }
 
+static int on_change(sd_event_source *source, int fd, uint32_t revents, void *timer)
+{
+        char events[4096];
+
+        (void) source, (void) revents;
+        if (read(fd, events, sizeof(events)) > 0)
+                job_rouse(*(sd_event_source **) timer);
+        return 0;
+}
+
+/*
+ * libvirt replaces or removes the status file; the end of QEMU closes the PID file. Not with sd_event_add_inotify():
+ * others watch this directory for fewer events, and sd-event spins forever on one that only a removed watch wanted.
+ */
+sd_event_source *traces_watch(const Core *c, sd_event_source **timer)
+{
+        AUTO(closep) int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+        AUTO(freep) char *dir = NULL;
+        sd_event_source *watch = NULL;
+
+        if (fd < 0 || str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root) < 0 ||
+            inotify_add_watch(fd, dir, IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0 ||
+            sd_event_add_io(c->event, &watch, fd, EPOLLIN, on_change, timer) < 0)
+                return NULL;
+        (void) sd_event_source_set_io_fd_own(watch, true);
+        (void) TAKE_FD(fd);
+        return watch;
+}
+
 bool traces_show_departure(const Core *c, const Migration *m)
 {
         pid_t pid = 0;

@@ -3,6 +3,8 @@
 /* What libvirt's files and its hook tell about a migration, even while libvirtd hangs. Unknown is false. */
 #include "core/migration/journal.h"
 
+/* Calls job_rouse(*timer) when the next two may have changed. NULL: that is not possible. */
+sd_event_source *traces_watch(const Core *c, sd_event_source **timer);
 /* Whether the copy here has ended as a result of the migration. */
 bool traces_show_departure(const Core *c, const Migration *m);
 /* Whether libvirt has paused the guest for the last part of the copy. */

@@ -6,9 +6,10 @@ import pathlib
 import re
 import subprocess
 import sys
+import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import timed
-from harness import MiB, die_with_parent, main, run, wait_until
+from harness import MiB, die_with_parent, main, run, trace_idle, wait_until
 from https import Https
 from libvirtd import PATIENCE
 from migrating import Migrating
@@ -153,6 +154,9 @@ class GuestMigrate(Migrating):
         self.start_guest(filled=20)
         d, upid = self.n1.d, self.begin(self.n1, bwlimit=1024)
         wait_until(lambda: "MiB are left" in d.task_log(upid), "it shows progress", PATIENCE, 0.1)
+        begun = time.monotonic()
+        calls, _ = trace_idle(d.pid, self.tmp + "/trace", 1.0)
+        self.assertLess(sum("/web.pid" in call for call in calls) / (time.monotonic() - begun), 30, "libvirt's files are not polled")
         self.assertIn("guest-migration", d.pvesm("work", "list").out)
         self.assertIn("has not ended yet", d.wait_task(self.begin(self.n1))["exitstatus"])
         # AppArmor allows a guest's QEMU this name.
