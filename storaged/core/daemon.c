@@ -103,6 +103,7 @@
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
+#define DESCRIBE_ALL_TIMEOUT_MS 2000 /* only a shortcut: after it, each plugin still gets its full time */
 #define MEMBERS_FILE_MAX (1u << 20)
 
 static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
@@ -183,7 +184,7 @@ static int describe(const char *worker_path, char *const *paths, size_t n, StrLi
         argv[1] = "--describe";
         (void) memcpy(argv + 2, paths, n * sizeof(*argv));
         spec.argv = argv;
-        spec.deadline_ms = DESCRIBE_TIMEOUT_MS;
+        spec.deadline_ms = n > 1 ? DESCRIBE_ALL_TIMEOUT_MS : DESCRIBE_TIMEOUT_MS;
         r = proc_run(&spec, &result, err);
         if (r < 0)
                 return r;
@@ -248,7 +249,7 @@ static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *
         r = list_plugins(o->plugin_dir, &paths, err);
         if (r < 0 || paths.n == 0)
                 return r;
-        has_all = describe(o->worker_path, paths.items, paths.n, &texts, &ignored) >= 0;
+        has_all = paths.n > 1 && describe(o->worker_path, paths.items, paths.n, &texts, &ignored) >= 0;
         for (size_t i = 0; i < paths.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 

@@ -234,6 +234,16 @@ class SlowStart(DaemonTest):
     def test_a_worker_that_stands_still_at_its_start_is_not(self):
         self.assertRegex(self.add_after("kill -STOP $$").err, r"not ready after 1\d\.")
 
+    def test_a_plugin_that_hangs_is_waited_for_once(self):
+        folder = self.tmp + "/plugins"
+        run("install", "-D", "-t", folder, BUILD + "/plugins/dir.so")
+        run("cc", "-shared", "-fPIC", "-o", folder + "/a.so", "-xc", "-",
+            stdin=b"#include <unistd.h>\n__attribute__((constructor)) void f(void) { pause(); }")
+        self.d.stop()
+        d = self.within(15, lambda: self.start_daemon(args=["--plugin-dir", folder]))
+        self.assertIn("a.so can't be used", d.log)
+        d.settled("local", "active")
+
 
 if __name__ == "__main__":
     main()
