@@ -159,7 +159,7 @@ static int mount_by_fuse(const MountPlan *plan, const char *path, STORAGED_ERR)
         add(&a, "--log-file=", "");
         add(&a, "--admin-socket=", "");
         add(&a, "-o", options);
-        return fuse_client_start(c->host, &(FuseClient) { "cephfs", c->storage, "ceph-fuse", a.v }, err);
+        return fuse_client_start(c->host, &(FuseClient) { "cephfs", c->storage, "ceph-fuse", a.v, path }, err);
 }
 
 static int make_by_fuse(CephFs *f, const char *path, const char *options, bool may_create, STORAGED_ERR)

@@ -83,6 +83,7 @@ int filestore_mark(FileStore *fs, const struct storaged_identify_spec *spec, uin
  * keeps that mount alive, so it ends with this process at the latest.
  */
 int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR);
+bool filestore_is_trial_path(const struct storaged_host *host, const char *path);
 /* The user of libvirt's QEMU on this node, until the next getpwnam(); NULL: there is no libvirt. */
 const struct passwd *filestore_find_guest_user(const char *root);
 /* The rest of try_storage. It needs the control tree and, except for MARK_LOOK, the data tree. */

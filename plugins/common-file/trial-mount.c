@@ -41,6 +41,11 @@ static void remove_leftovers(const char *run_dir)
         (void) closedir(dir);
 }
 
+bool filestore_is_trial_path(const struct storaged_host *host, const char *path)
+{
+        return str_skip(str_skip(path, host->run_dir) ?: "", "/" PREFIX);
+}
+
 int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)
 {
         AUTO(freep) char *path = NULL;

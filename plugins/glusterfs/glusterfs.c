@@ -88,7 +88,8 @@ static int start_client(const Gluster *g, const char *path, const char *log_path
                 argv[n++] = g->servers[(g->answering + i) % g->n_servers].name;
         }
         argv[n] = path;
-        return fuse_client_start(fs->host, &(FuseClient) { "glusterfs", fs->storage, "glusterfs-client", argv }, err);
+        return fuse_client_start(fs->host, &(FuseClient) { "glusterfs", fs->storage, "glusterfs-client", argv, path },
+                                 err);
 }
 
 static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)

@@ -1,12 +1,35 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The dry run of adding a storage, and the forms that use it."""
+import concurrent.futures
 import os
+import pathlib
+import signal
+import socketserver
 import sys
+import threading
+import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
-from harness import DaemonTest, main, needs_root, run, tmpfs, tree
+from harness import DaemonTest, main, needs_root, run, start_time, tmpfs, tree, wait_until
+
+# Forks as ceph-fuse and glusterfs do. Whoever waits for a request that it has read can't be killed.
+HUNG_CLIENT = """#!/usr/bin/python3
+import ctypes, os, signal, struct, sys
+mounts = os.environ["HANGS"] == "mounted"
+if mounts:
+    fd = os.open("/dev/fuse", os.O_RDWR)
+    assert ctypes.CDLL(None).mount(b"hung", sys.argv[-1].encode(), b"fuse", 0, b"fd=%d,rootmode=40000,user_id=0,group_id=0" % fd) == 0
+if os.fork():
+    sys.exit(0 if mounts else os.wait())
+os.setsid()
+if mounts:
+    os.write(fd, struct.pack("Ii8sII16x", 40, 0, os.read(fd, 1 << 20)[8:16], 7, 22))
+    os.read(fd, 1 << 20)
+os.symlink(str(os.getpid()), sys.argv[0] + ".pid")
+signal.pause()
+"""
 
 
 class Trial(DaemonTest):
@@ -84,6 +107,45 @@ class Trial(DaemonTest):
         row, = self.trial(type="example", path=self.tmp + "/example")["nodes"]
         self.assertNotEqual(row.get("tried"), "write")
         self.assertFalse(os.path.exists(self.tmp + "/example"))
+
+
+@needs_root()
+@unittest.skipUnless(os.access("/dev/fuse", os.W_OK), "needs /dev/fuse")
+class HungClient(DaemonTest):
+    wants_daemon = False
+
+    def setUp(self):
+        super().setUp()
+        self.enterContext(tmpfs("/var/log", "1M"))
+        socketserver.TCPServer.allow_reuse_address = True
+        glusterd = self.enterContext(socketserver.TCPServer(("127.0.0.1", 24007), socketserver.BaseRequestHandler))
+        threading.Thread(target=glusterd.serve_forever).start()
+        self.addCleanup(glusterd.shutdown)
+        run("install", "-D", "/dev/stdin", self.tmp + "/bin/glusterfs", stdin=HUNG_CLIENT.encode())
+
+    def check(self, hangs, end):
+        d = self.start_daemon(env={"PATH": f"{self.tmp}/bin:{os.environ['PATH']}", "HANGS": hangs})
+        note = pathlib.Path(self.tmp, "bin/glusterfs.pid")
+        with concurrent.futures.ThreadPoolExecutor() as clients:
+            clients.submit(d.post, "/storage", dry_run=1, type="glusterfs", server="127.0.0.1", volume="vm")
+            wait_until(note.is_symlink, "the client hangs")
+            pids = [int(os.readlink(note)), *d.workers()]
+            for place in pathlib.Path(self.root, "run/storaged").glob("trial-*"):
+                self.addCleanup(run, "umount", "--lazy", "--no-canonicalize", place, check=False)
+            self.addCleanup(lambda: start_time(pids[0]) and os.kill(pids[0], signal.SIGKILL))
+            d.process.send_signal(end)
+            d.process.wait(120)
+        wait_until(lambda: not any(map(start_time, pids)), "the client and the workers have ended")
+        d.kill()
+
+    def test_one_that_never_mounts_ends_with_storaged(self):
+        self.check("starting", signal.SIGKILL)
+
+    def test_one_that_holds_the_worker_ends_with_a_killed_storaged(self):
+        self.check("mounted", signal.SIGKILL)
+
+    def test_one_that_holds_the_worker_ends_with_a_stopped_storaged(self):
+        self.check("mounted", signal.SIGTERM)
 
 
 if __name__ == "__main__":
