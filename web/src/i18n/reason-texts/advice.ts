@@ -8,9 +8,9 @@ export const advice: ReasonTexts = {
     'запустіть відсутні вузли; перевірте мережу через corosync-cfgtool -s',
   ],
   DO_START_NODE: [
-    'starten; ist er verloren, erst `pvesm fence NODE` ausführen, dann seine Volumes übernehmen oder ihn entfernen',
-    '启动它；如已丢失，先运行 `pvesm fence NODE`，再接管其卷或将其移除',
-    'запустіть його; якщо його втрачено, виконайте `pvesm fence NODE`, перш ніж перебирати його томи чи вилучати його',
+    'starten; ist er verloren, erst `pvesm fence {node}` ausführen, dann seine Volumes übernehmen oder ihn entfernen',
+    '启动它；如已丢失，先运行 `pvesm fence {node}`，再接管其卷或将其移除',
+    'запустіть його; якщо його втрачено, виконайте `pvesm fence {node}`, перш ніж перебирати його томи чи вилучати його',
   ],
   DO_CHECK_DAEMON: [
     'prüfen, ob storaged dort läuft, und sein Protokoll lesen',
