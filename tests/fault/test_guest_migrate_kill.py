@@ -152,8 +152,10 @@ class Hangs(Faulty):
             wait_hanging()
             self.source.d.delete(self.source.d.task(upid))
             self.assertNotEqual(self.source.d.wait_task(upid, 40)["exitstatus"], "OK")
-        wait_until(lambda: len(list(pathlib.Path(self.tmp).glob("states-web-*"))) == 2, "the target starts its copy late", PATIENCE, 0.2)
-        wait_until(lambda: not self.states()[1], "that has ended", PATIENCE, 0.2)
+        log = pathlib.Path(self.libvirtds[self.target].top, "libvirtd.log")
+        wait_until(lambda: f"is active on node '{self.source.name}'" in log.read_text(), "the target's late copy is refused", PATIENCE, 0.2)
+        wait_until(lambda: not self.states()[1], "libvirt has forgotten it", PATIENCE, 0.2)
+        self.assertEqual(len(list(pathlib.Path(self.tmp).glob("states-web-*"))), 1)
         self.check("cancelled", False)
 
     def test_a_target_that_hangs_at_the_end_does_not_keep_the_guest_paused(self):
