@@ -520,7 +520,9 @@ class Stopped(SnapshotCase):
         self.addCleanup(self.run_on, 1, f"pvesm deactivate {volume}; pvesm free {volume}; pvesm set ibm --thin 1")
         self.run_on(1, f"""V={volume}; pvesm set ibm --thin 0 --snapshot-as-volume-chain 1; pvesm alloc ibm 953 vm-953-disk-0.qcow2 16M --format qcow2
             pvesm snapshot add $V first; pvesm activate $V
-            qemu-img bitmap --add {lower} nightly; qemu-io -c 'write -P 0 1M 1M' {lower}; qemu-img bitmap --add {disk} nightly
+            dmsetup table {lower} | dmsetup create writable  # to leave it as a live snapshot does
+            qemu-img bitmap --add /dev/mapper/writable nightly; qemu-io -c 'write -P 0 1M 1M' /dev/mapper/writable
+            dmsetup remove --retry writable; qemu-img bitmap --add {disk} nightly
             pvesm deactivate $V; pvesm snapshot remove $V first; pvesm activate $V""")
         self.assertEqual(self.dirty_mib(disk, "nightly"), [1])
 
