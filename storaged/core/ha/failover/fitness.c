@@ -59,7 +59,7 @@ static uint64_t look_at_interfaces(void)
 static void follow_node(Core *c)
 {
         static const char *const places[] = { "/run/libvirt/storage", "/etc/libvirt/secrets", "/etc/libvirt/nwfilter",
-                                              "/etc/libvirt/qemu/networks", "/var/lib/dpkg/status" };
+                                              "/etc/libvirt/qemu/networks", "/var/log/dpkg.log" };
         uint64_t sum = look_at_interfaces();
         Resident *r;
 
