@@ -56,6 +56,13 @@ def first():
     return _build(out, ["tests/upgrade/first-packages", out], PACKAGING + ["tests/upgrade/first-*"])
 
 
+@functools.cache
+def last():
+    """The release before this one."""
+    out = os.path.join(BUILD, "deb-last")
+    return _build(out, ["tests/upgrade/last-packages", out], ["tests/upgrade/last-packages"])
+
+
 def version():
     return run("dpkg-parsechangelog", "-S", "Version", cwd=REPO).out.strip()
 

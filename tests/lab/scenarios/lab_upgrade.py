@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The upgrade of docs/operate.md on three nodes with systemd: from the packages of the first release to today's, node by node, and back. All the
-while, each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
+"""The upgrade of docs/operate.md on three nodes with systemd: from older packages to today's, node by node, and back. All the while,
+each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
 import json
 import os
 import sys
@@ -11,6 +11,7 @@ import debs
 from harness import BUILD, main, run, wait_until
 from labcase import LabCase, Writer, wrong_blocks
 from labkit import cluster, net, nfs, node, san, systemd
+from labthin import CLUSTER, Filler
 
 NODES = 1, 2, 3
 PACKAGES = "storaged", "storaged-pvesm", "storaged-lvm", "storaged-nfs", "storaged-clusterfs"
@@ -24,14 +25,16 @@ IMPORT = r"""{ printf '\0\0\20\0\0\0\0\0'; until [ -e /run/send ]; do sleep 1; d
 
 
 class Upgrade(LabCase):
-    UP = ("--systemd", "full", "--nodes", "3", "--luns", "2", "--nfs")
+    """A subclass has old_packages()."""
+    UP = ("--systemd", "full", "--nodes", "3", "--luns", "2", "--size", "2048", "--nfs")
     KIND = "up"
 
     @classmethod
     def bring_up(cls):
-        old, new = debs.first(), debs.current()
+        old, new = cls.old_packages(), debs.current()
         told = super().bring_up()
         cls.old, cls.new = systemd.share(cls.lab, old, "old"), systemd.share(cls.lab, new, "new")
+        cls.version = run(os.path.join(BUILD, "storaged"), "--version").out.split()[1]
         return told
 
     def sh(self, n, script):
@@ -112,6 +115,20 @@ class Upgrade(LabCase):
             writer.moves(f"n{n} has {version}", DEADLINE)
         self.tell("after", f"n{n} runs {version}; its writer is at block {self.writers[n].count()}")
 
+    def check_data(self):
+        for n, writer in self.writers.items():
+            last, other = writer.end(), n % 3 + 1
+            self.sh(n, f"pvesm deactivate san:vm-10{n}-disk-0")
+            self.sh(other, f"pvesm activate san:vm-10{n}-disk-0")
+            self.assertEqual(wrong_blocks(node.execute(self.lab, other, f"head -c 256K {writer.path}")[1], last), [])
+        for n, writer in self.file_writers.items():
+            last = writer.end()
+            self.assertEqual(wrong_blocks(node.execute(self.lab, n % 3 + 1, f"head -c 256K {writer.path}")[1], last), [])
+
+
+class FromFirstRelease(Upgrade):
+    old_packages = staticmethod(debs.first)
+
     def install_during_import(self, n, directory, is_waiting):
         """The import ends only after the command `is_waiting` has shown that the installation waits for it."""
         volume, clusterfs = "san:vm-300-disk-0", self.pid(n, "clusterfs")
@@ -152,20 +169,61 @@ class Upgrade(LabCase):
         self.check(n, "0.1.0")
 
     def test_node_by_node_and_back(self):
-        version = run(os.path.join(BUILD, "storaged"), "--version").out.split()[1]
         for n in NODES:
-            self.upgrade(n, version)
-        self.reinstall_under_callers(1, version)
+            self.upgrade(n, self.version)
+        self.reinstall_under_callers(1, self.version)
         for n in NODES:
             self.downgrade(n)
-        for n, writer in self.writers.items():
-            last, other = writer.end(), n % 3 + 1
-            self.sh(n, f"pvesm deactivate san:vm-10{n}-disk-0")
-            self.sh(other, f"pvesm activate san:vm-10{n}-disk-0")
-            self.assertEqual(wrong_blocks(node.execute(self.lab, other, f"head -c 256K {writer.path}")[1], last), [])
-        for n, writer in self.file_writers.items():
-            last = writer.end()
-            self.assertEqual(wrong_blocks(node.execute(self.lab, n % 3 + 1, f"head -c 256K {writer.path}")[1], last), [])
+        self.check_data()
+
+
+class FromLastRelease(Upgrade):
+    """Also with QEMU on each node. Its thin disk keeps growing, and has a snapshot that the old release took."""
+    old_packages = staticmethod(debs.last)
+
+    def run_on(self, n, script):
+        return self.sh(n, "set -e; " + script)
+
+    def start_guest(self, n):
+        guest = Filler(self, f"san:vm-40{n}-disk-0.qcow2", 500, ticks=18)
+        self.run_on(n, f"pvesm alloc san 40{n} '' 8G --format qcow2; pvesm activate {guest.volume}")
+        guest.start(n)
+        self.run_on(n, f"pvesm snapshot add {guest.volume} old")
+        return guest
+
+    def grows(self, guest):
+        size = f"blockdev --getsize64 {guest.disk}"
+        self.run_on(guest.n, f"before=$({size}); until [ $({size}) -gt $before ]; do sleep 3; done")
+        guest.wait_state("running")
+
+    def change(self, guest, directory, version):
+        self.until(guest.n, "pvesm cluster upgrade-check")
+        systemd.install(self.lab, guest.n, directory, *PACKAGES)
+        self.sh(guest.n, RESTART)
+        self.check_mark(guest.n)
+        self.check(guest.n, version)
+        self.grows(guest)
+
+    def test_under_running_guests(self):
+        self.until(1, "pvesm set san --thin 1 --thin-step 8")
+        guests = [self.start_guest(n) for n in NODES]
+        for guest in guests:
+            self.change(guest, self.new, self.version)
+        self.run_on(1, f"pvesm snapshot remove {guests[0].volume} old; pvesm snapshot add {guests[0].volume} new")
+        self.change(guests[0], self.old, "0.3.0")
+        self.check_data()
+        for guest in guests:
+            guest.qmp("stop")
+            written = max(drive["stats"]["wr_highest_offset"] for drive in guest.qmp("query-blockstats")) // CLUSTER
+            guest.end()
+            self.run_on(guest.n, f"pvesm deactivate {guest.volume}")
+            guest.n = guest.n % 3 + 1
+            self.run_on(guest.n, f"pvesm activate {guest.volume}")
+            self.assertGreaterEqual(guest.numbers(), max(written - 1, 1))
+            guest.start(guest.n)
+            wait_until(guest.highest_offset, f"{guest.name} writes on the next node", DEADLINE, 2)
+            guest.end()
+            self.assertEqual(guest.said(), "", "errors of its disk")
 
 
 if __name__ == "__main__":
