@@ -96,6 +96,20 @@ int __wrap_membership_check_quorum(const Membership *m, struct storaged_error *e
         return is_without_quorum ? error_set(err, -EROFS, "no quorum: the test says so") : 0;
 }
 
+bool __wrap_membership_is_quorate(const Membership *m);
+bool __wrap_membership_is_quorate(const Membership *m)
+{
+        (void) m;
+        return !is_without_quorum;
+}
+
+bool __wrap_membership_is_majority(const Membership *m);
+bool __wrap_membership_is_majority(const Membership *m)
+{
+        (void) m;
+        return !is_without_quorum;
+}
+
 static ClusterLocks *locks_open(Fixture *f, const char *state)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -484,7 +498,7 @@ static void no_quorum_fails_all_at_once(void **state)
 static void lost_quorum_takes_waiting_and_held_ones(void **state)
 {
         Request held = { 0 }, waiting = { 0 }, local = { 0 }, again = { 0 };
-        const Membership *members = (const Membership *) "asked through the wrapped function only";
+        const Membership *members = (const Membership *) "asked through the wrapped functions only";
         Fixture *f = *state;
 
         cluster_locks_set_membership(f->a, members);
