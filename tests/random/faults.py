@@ -155,9 +155,9 @@ def wrong_clock(w, step, hold):
     restart_storaged(w, n, f"CLOCK=:$KIT/clock.so CLOCK_WRONG_BY={w.put('clock', '7200')}")
 
 
-@fault(with_ha, is_new, words="", owners=LIBVIRT)
+@fault(with_ha, is_new, lambda w, step: not any(word.startswith("old") for word in w.history.options), words="", owners=LIBVIRT)
 def typo(w, step, hold):
-    """In HA's list of resources."""
+    """In HA's list of resources. A manager of 0.3.0 then deletes the guest's definition, and a history can't choose the manager."""
     def replace(old, new):
         w.wait_quorum(w.healthy())
         w.sh(w.healthy(), f"f=/etc/pve/ha/resources.cfg; sed 's/^{old}/{new}/' $f > $f.tmp && mv $f.tmp $f")
@@ -195,7 +195,12 @@ def take_over(w, step, hold):
     take_disks(w, w.healthy(), w.sick)
 
 
-@fault(is_off, unlocked, without_ha, is_stranded, words="", owners=LIBVIRT, weight=0, routes=("POST /status/recover",))
+def is_published(w, step):
+    """0.3.0 neither publishes the definitions of guests outside HA, nor has the command that recovers them."""
+    return not {f"old{w.sick}", f"old{w.healthy()}"} & set(w.history.options)
+
+
+@fault(is_off, unlocked, without_ha, is_stranded, is_published, words="", owners=LIBVIRT, weight=0, routes=("POST /status/recover",))
 def recover(w, step, hold):
     take_disks(w, w.healthy(), w.sick)
     w.sh(w.healthy(), f"pvesm guest recover {w.guest.name}")
