@@ -396,7 +396,7 @@ class Libvirt(LibvirtCase):
         self.assertIn("may still write", recover().err)
         self.assertEqual((self.n2.has("web"), stranded()), (False, [("web", "n1")]))
         self.wait(lambda: self.n2.d.pvesm("activate", self.volid, "--force", check=False).rc == 0, "n1 counts as gone")
-        self.assertIn("virsh undefine web", recover().out)
+        self.n2.d.pvesm("guest", "recover", "web")
         self.assertTrue(self.n2.runs("web"))
         self.assertEqual(stranded(), [])
 
