@@ -2,6 +2,7 @@
 /* Either mistake is safe: a wrong yes makes a failover wait for the fence, and a wrong no makes a lost node reset. */
 #include "core/fencing/ability.h"
 
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "core/fencing/roster.h"
@@ -12,6 +13,7 @@ typedef struct Survey {
         const StrList *storages;
         Roster roster;
         bool *is_able;
+        StrList *silent;
 } Survey;
 
 static void survey_deinit(Survey *s)
@@ -37,16 +39,21 @@ static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
         if (json_add_string(params, "key", roster_get_key(&survey->roster, c, c->node, key)) < 0)
                 return error_oom(err);
         if (fencing_step_is_offered(s, action) && !roster_is_out(&survey->roster, c->node, id))
-                r = job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
+                r = fault_point("fencing.probe")
+                            ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
         survey->is_able[i] = r >= 0 || r == -ESHUTDOWN; /* it is reserved, and this node's key is yet to come */
+        if (survey->silent && (r == -ETIMEDOUT || r == -ETIME) && strlist_adds(survey->silent, id) < 0)
+                return error_oom(err);
         if (!survey->is_able[i])
                 log_debug("storage '%s' can't fence this node: %s", id, why.text);
         return job_check_stop(j, err);
 }
 
-int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, struct storaged_error *err)
+int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, StrList *ret_silent,
+                          struct storaged_error *err)
 {
-        AUTO(survey_deinit) Survey s = { storages, .is_able = calloc(storages->n + 1, sizeof(*s.is_able)) };
+        AUTO(survey_deinit)
+        Survey s = { storages, .is_able = calloc(storages->n + 1, sizeof(*s.is_able)), .silent = ret_silent };
         int r = s.is_able ? job_roster_load(j, &s.roster, err) : error_oom(err);
 
         if (r >= 0)

@@ -5,7 +5,9 @@
 #include "core/job/job.h"
 
 /*
- * Appends those of `storages` that can, in their order. A storage that does not answer can't. Each costs the start of
- * a worker, so ask when a storage has become active or the configuration has changed.
+ * Appends those of `storages` that can, in their order, and those that did not answer in time to `ret_silent`, which
+ * may be NULL. Each costs the start of a worker, so ask when a storage has become active or the configuration has
+ * changed.
  */
-int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, struct storaged_error *err);
+int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, StrList *ret_silent,
+                          struct storaged_error *err);

@@ -167,7 +167,7 @@ int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struc
         int r = job_roster_load(j, &roster, err);
 
         if (r >= 0 && is_gone_unfenced(job_get_core(j), &roster, node))
-                r = job_fencing_list_able(j, storages, &able, err);
+                r = job_fencing_list_able(j, storages, &able, NULL, err);
         if (r < 0 || able.n == 0)
                 return r;
         r = is_silent(j, &roster, node, err);

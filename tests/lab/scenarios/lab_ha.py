@@ -4,6 +4,8 @@
 
 The tests of a class run in the order of their names.
 """
+import errno
+import json
 import os
 import shutil
 import sys
@@ -86,6 +88,10 @@ class Dlm(HaWords, LabCase):
         self.bring_back(3)
 
     def test_3_cable(self):
+        """Also after its storages were too slow to confirm that they can fence."""
+        wait_until(lambda: json.loads(self.must(3, "cat /run/storaged-guard/state.json"))["fenceable"], "the guard would only pause", 60, 1)
+        cluster.restart_storaged(self.lab, 3, faults=f"fencing.probe=error:{errno.ETIMEDOUT}")
+        wait_until(lambda: self.must(3, "cat /run/storaged.log").count("'pool' has not said") > 1, "n3 asks again", 120, 2)
         self.fail_over(3, lambda: self.fault("split", "1,2", "3"))
         self.assertTrue(self.lab.is_running("node3"), "n3 pauses, and reboots only when it learns that it is fenced")
         self.fault("heal")

@@ -2,6 +2,7 @@
 /* The record names a storage before the guard relies on it, and for as long as the guard does. */
 #include "core/ha/failover/can-fence.h"
 
+#include "base/log.h"
 #include "core/fencing/ability.h"
 #include "core/fencing/step.h"
 #include "core/ha/failover/resident.h"
@@ -14,12 +15,12 @@
 #define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
 #define DELAY_USEC USEC_PER_SEC
 
-/* A storage that is not active stays as it is in `before`; then the result is DUTY_E_AGAIN. */
+/* A storage that is not active, or does not answer, stays as it is in `before`; then the result is DUTY_E_AGAIN. */
 static int ask_storages(Job *j, const StrList *before, StrList *ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList active = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList active = STRLIST_INIT, silent = STRLIST_INIT;
         Core *c = job_get_core(j);
-        int result = 0;
+        int r, result = 0;
 
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
@@ -33,7 +34,14 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                 if ((is_active || strlist_has(before, s->id)) && strlist_adds(is_active ? &active : ret, s->id) < 0)
                         return error_oom(err);
         }
-        return job_fencing_list_able(j, &active, ret, err) ?: result;
+        r = job_fencing_list_able(j, &active, ret, &silent, err);
+        VEC_EACH (id, &silent) {
+                log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
+                if (strlist_has(before, *id) && strlist_adds(ret, *id) < 0)
+                        return error_oom(err);
+                result = DUTY_E_AGAIN;
+        }
+        return r ?: result;
 }
 
 static bool has_all(const StrList *list, const StrList *wanted)
@@ -121,7 +129,11 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        if (!c->ha_agent || !ha_is_used(c) || (e->trigger == DUTY_ON_VOLUME && !str_eq(e->action, "deactivate_volume")))
+        if (!c->ha_agent || !ha_is_used(c))
+                return;
+        /* An activation shows that its storage is back, and the next retry may be minutes away. */
+        if (e->trigger == DUTY_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
+            !(str_eq(e->action, "activate_volume") && c->ha_agent->ask_storages_usec == 0))
                 return;
         if (e->trigger == DUTY_ON_CONFIG)
                 c->ha_agent->ask_storages_usec = 0;
