@@ -38,7 +38,7 @@ class HangFs:
             raise OSError(ctypes.get_errno(), f"can't mount {path}")
         self.lock = threading.Lock()
         self.is_hanging = False
-        self.error = 0  # of every request
+        self.error = 0  # of every request but the handshake, which may still be under way
         self.df_seconds = 0.0  # how late statfs() is answered
         self.held: list[bytes] = []
         self.end = os.eventfd(0)
@@ -58,7 +58,7 @@ class HangFs:
             op, unique, node = struct.unpack_from("4xIQQ", request)
             if op in (FORGET, BATCH_FORGET, INTERRUPT):
                 continue
-            error, body = (self.error, b"") if self.error else self.answer(op, node, request[40:])
+            error, body = (self.error, b"") if self.error and op != INIT else self.answer(op, node, request[40:])
             reply = struct.pack("IiQ", 16 + len(body), -error, unique) + body
             if op == STATFS and self.df_seconds:
                 select.select([self.end], [], [], self.df_seconds)
