@@ -430,6 +430,22 @@ static int search_directory(const Search *s, const char *dir, unsigned levels)
         return r;
 }
 
+/* If the tree is a second mount of a directory above the image, its files go by the paths that the guest uses. */
+static int search_tree(const Search *s, const Lookup *top)
+{
+        AUTO(freep) char *dir = strdup(path_is_local(s->image) ? s->image : "");
+        struct stat st;
+
+        if (!dir)
+                return -ENOMEM;
+        for (char *slash; (slash = strrchr(dir, '/'));) {
+                *slash = '\0';
+                if (stat(dir, &st) == 0 && st.st_dev == top->st.st_dev && st.st_ino == top->st.st_ino)
+                        return search_directory(s, dir, SUBDIRECTORIES_MAX);
+        }
+        return search_directory(s, top->real, SUBDIRECTORIES_MAX);
+}
+
 static int search_trees(Search *s, json_object *args, json_object *answer)
 {
         JSON_EACH (tree, json_get(args, "trees")) {
@@ -438,7 +454,7 @@ static int search_trees(Search *s, json_object *args, json_object *answer)
 
                 s->deadline_usec = json_get_bool(args, "patient", false) ? UINT64_MAX : now_usec() + TREE_USEC;
                 if (r >= 0)
-                        r = search_directory(s, top.real, SUBDIRECTORIES_MAX);
+                        r = search_tree(s, &top);
                 if (r < 0 && json_add(answer, "unsearched", json_object_get(tree)) < 0)
                         return -ENOMEM;
         }
