@@ -176,12 +176,18 @@ class Guests(Pve):
         self.unused, self.stopped = self.d.alloc("st", 100), self.d.alloc("st", 101)
         write_conf(self.d, 100, f"virtio0: {self.disks[0]}\nvirtio1: {self.disks[1]}\nunused0: {self.unused}\n")
         write_conf(self.d, 101, f"virtio0: {self.stopped}\n")
-        QemuGuest(self, self.d, 100, [self.d.path(v) for v in self.disks], drive=",file.locking=off")
+        self.guest = QemuGuest(self, self.d, 100, [self.d.path(v) for v in self.disks], drive=",file.locking=off")
+
+    def fails_with(self, text, *words):
+        self.guest.qmp("stop")  # its disks are compared, too
+        super().fails_with(text, *words)
+        self.guest.qmp("cont")
 
     def held(self):
         return [v for v in (*self.disks, self.unused, self.stopped) if leases(self.d, v)]
 
     def test_both_ways_while_a_guest_runs(self):
+        counts(self.d.path(self.disks[0]))
         self.fails_with("install the package storaged-pve", "manage", "st")
         self.fails_with("does not exist", "manage", "nosuch")
         install_plugin(self.root)
