@@ -876,6 +876,13 @@ class Libvirt(LibvirtCase):
         self.assertEqual((definition.exists(), self.record("web")), (False, {}))
         self.assertIn(self.disk, Path(self.witness().root, "var/lib/storaged/ha-definitions/vm:web.removed.xml").read_text())
 
+    def test_an_idle_lease_of_another_node_does_not_hide_the_guest(self):
+        self.n2.d.pvesm("activate", self.volid)
+        self.guests["web"] = self.disk
+        self.write_ha("resources.cfg", "vm: web\n")
+        self.wait_runs("web", self.n1)
+        self.wait_only_on(self.n1)
+
     def test_another_guest_of_the_same_name_is_left_alone_and_its_node_avoided(self):
         def is_reported():
             return any(row["code"] == "HA_NAMESAKE" for row in self.n3.d.get("/nodes/n3/problems"))

@@ -143,6 +143,9 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
         /* A stopped unit is offered by the first node, and by the one that holds its volumes. */
         if (!running && (found & ~held) && str_skip(id, ha_type_names[HA_TYPE_UNIT]))
                 found &= ~held;
+        /* The holder has answered, too, and does not have the guest. The start asks it to release the volumes. */
+        if (__builtin_popcountll(answering) == v->store.policy.n_nodes)
+                held = 0;
         return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
 }
 

@@ -173,8 +173,8 @@ typedef struct HaFacts {
         uint64_t cut_off_usec; /* since when it has not, while another node has had its storages; or 0 */
         uint64_t order_usec;   /* when its record was first read with the present order and place in the queue; or 0 */
         /*
-         * The answering node where it runs. Else the only one where it is defined, if no other node holds its volumes:
-         * a definition may be an old one. Else HA_NONE.
+         * The answering node where it runs. Else the only one where it is defined, unless a silent node may hold its
+         * volumes: a definition may be an old one. Else HA_NONE.
          */
         int found_on;
         const int *storages;
