@@ -132,8 +132,17 @@ static int export_chain(Export *e, const SnapList *snaps, const char *base, cons
 {
         const char *from = base;
         bool is_on = !base;
-        int r = 0;
+        uint64_t features = 0;
+        int r = rbd_get_features(e->image, &features);
 
+        if (r < 0)
+                return image_fail(e->pipe.store, r, "open", e->name, e->err);
+        /* librbd's differences lack the changes that are still in the migration's source. */
+        if ((features & RBD_FEATURE_MIGRATING) && snaps->n > 0)
+                return error_set(e->err, -EBUSY,
+                                 "storage '%s': can't copy the snapshots of '%s' while Ceph migrates it: run `rbd "
+                                 "migration execute` and `rbd migration commit` first",
+                                 e->pipe.store->cluster.storage, e->name);
         for (int i = 0; r >= 0 && i < snaps->n; i++) {
                 const char *name = snaps->items[i].name;
                 bool is_last = last && strcmp(name, last) == 0;

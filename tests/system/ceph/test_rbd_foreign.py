@@ -304,6 +304,15 @@ class Companions(PoolCase):
         self.d.pvesm("import", "kube:vm-900-disk-0", "rbd+size", out, "--with-snapshots", "1")
         self.assertEqual(self.snapshots("kube:vm-900-disk-0"), self.snapshots(volume))
 
+    def test_snapshots_are_not_exported_while_ceph_migrates_the_image(self):
+        volume = self.volume()
+        self.d.pvesm("snapshot", "add", volume, "monday")
+        words = "export", "kube:vm-101-disk-0", "rbd+size", self.tmp + "/stream", "--with-snapshots", "1"
+        self.python("p = io(sys.argv[1]); rbd.RBD().migration_prepare(p, 'vm-100-disk-0', p, 'vm-101-disk-0')", self.pool)
+        self.assertIn("rbd migration commit", self.d.pvesm(*words, check=False).err)
+        self.python("for step in rbd.RBD().migration_execute, rbd.RBD().migration_commit: step(io(sys.argv[1]), 'vm-101-disk-0')", self.pool)
+        self.d.pvesm(*words)
+
     def test_groups(self):
         v = self.volume()
         self.task("POST", "/snapshot", volume=v, snapname="mine")
