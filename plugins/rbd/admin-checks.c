@@ -11,6 +11,7 @@
 #include <rbd/librbd.h>
 
 #include "common-ceph/ceph-fence.h"
+#include "wire/json-rows.h"
 
 #define LARGEST 5u /* number of volumes listed for a full pool */
 #define IMAGES_MAX 2000u
@@ -123,12 +124,30 @@ static int explain_full(Admin *a, json_object *detail, json_object *lines, json_
 
 /* --- AUTH_INSECURE_GLOBAL_ID_RECLAIM_ALLOWED */
 
+static int require_option(Admin *a, const char *option, STORAGED_ERR)
+{
+        AUTO_JSON *all = NULL;
+        int r = ceph_mon(&a->cluster, &all, err, "config dump", NULL);
+
+        JSON_EACH (row, all)
+                if (str_eq(json_get_string(row, "name"), option) && str_eq(json_get_string(row, "value"), "false"))
+                        return error_set(err, -EBUSY,
+                                         "Ceph does not report the clients that would be locked out, because %s is "
+                                         "off: turn it on, or mute this check",
+                                         option);
+        return r;
+}
+
 /* Clients that need the insecure way would be locked out; the other check lists those that are connected. */
 static int repair_global_id(Admin *a, bool dry_run, json_object *steps, STORAGED_ERR)
 {
         AUTO_JSON *health = NULL;
-        int r = health_read(a, &health, err);
+        int r = require_option(a, "auth_expose_insecure_global_id_reclaim", err);
 
+        if (r >= 0)
+                r = require_option(a, "mon_warn_on_insecure_global_id_reclaim", err);
+        if (r >= 0)
+                r = health_read(a, &health, err);
         if (r < 0)
                 return r;
         if (json_get(json_get(health, "checks"), "AUTH_INSECURE_GLOBAL_ID_RECLAIM"))

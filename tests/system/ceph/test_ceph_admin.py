@@ -271,6 +271,10 @@ class Repair(Admin):
         self.mon("health mute", code=code)
         self.assertIn(f"{code} is muted", self.ceph("repair").out)
         self.assertIn(code, self.checks())
+        for option in "auth_expose_insecure_global_id_reclaim", "mon_warn_on_insecure_global_id_reclaim":
+            self.mon("config set", who="mon", name=option, value="false")
+            self.refused(self.ceph("repair", "--check", code, check=False), option)
+            self.mon("config rm", who="mon", name=option)
         self.ceph("repair", "--check", code)
         self.assertEqual(self.checks(), {})
 
