@@ -2,14 +2,19 @@
 /* The other side of these calls is helpers/guest/libvirt/ceph.c. */
 #include "core/guest/ceph-login.h"
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "core/config/secret.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
 #include "core/guest/portable.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+
+#define SECRET_XML_MAX 65536
+#define PROVIDE_USEC (10 * USEC_PER_SEC)
 
 static bool has_login(const Core *c, const StorageConfig *s)
 {
@@ -73,6 +78,48 @@ static bool has_secrets(const Core *c)
 
         return str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) >= 0 && fs_list_dir(dir, &secrets) >= 0 &&
                secrets.n > 0;
+}
+
+/* Reads libvirt's files, so that an ordinary start does not call libvirtd back from its hook. */
+static bool has_secret(const Core *c, const char *storage)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL, *name = NULL;
+
+        if (str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) < 0 ||
+            str_printf(&name, "<name>storaged-%s<", storage) < 0 || fs_list_dir(dir, &files) < 0)
+                return false;
+        VEC_EACH (file, &files) {
+                AUTO(freep) char *path = NULL, *xml = NULL;
+
+                if (str_ends_with(*file, ".xml") && str_printf(&path, "%s/%s", dir, *file) >= 0 &&
+                    fs_read_file(path, SECRET_XML_MAX, &xml, NULL) >= 0 && strstr(xml, name))
+                        return true;
+        }
+        return false;
+}
+
+int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = 0;
+
+        for (const char *at = xml; r >= 0 && (at = strstr(at, "usage='storaged-"));) {
+                AUTO(freep) char *id = NULL, *keyring = NULL;
+                AUTO_JSON *args = NULL;
+                const StorageConfig *s;
+
+                at = strchr(at, '-') + 1;
+                id = strndup(at, strcspn(at, "'"));
+                s = id ? config_find(c->config, id) : NULL;
+                if (!has_login(c, s) || has_secret(c, id))
+                        continue;
+                if (secret_path(&c->paths, s->type_name, id, "keyring", &keyring) >= 0)
+                        args = TEXTS("storage", id, "keyring", keyring, "user",
+                                     storage_config_get(s, "username") ?: "admin");
+                r = args ? job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err) : error_oom(err);
+        }
+        return r;
 }
 
 int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err)

@@ -5,6 +5,8 @@
 
 /* -EOPNOTSUPP: libvirt's guests on this node could not open the storage's volumes. Other types pass. */
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);
+/* Before a start with this definition: gives libvirt those of our secrets that it names, if they are missing here. */
+int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err);
 /* Removes the storage's key from this node's libvirt, unless a guest needs it to start. */
 int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err);
 /* Passes a storage's new key, user or monitors on to libvirt. */

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/guest/ceph-login.h"
 #include "core/guest/checkpoints.h"
 #include "core/guest/follow.h"
 #include "core/guest/places.h"
@@ -381,8 +382,11 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 {
+        struct storaged_error why = STORAGED_ERROR_INIT;
         int r = check_start(j, h, err) ?: ask_for_tickets(j, h, err) ?: activate_or_undo(j, h, err) ?: job_definition_check_headers(j, &h->definition, err);
 
+        if (r >= 0 && job_ceph_login_provide(j, h->event.xml ?: "", &why) < 0)
+                r = warn(h, why.text, err);
         if (h->core->announced && !hook_error_may_pass(r))
                 json_object_object_del(h->core->announced, h->event.uuid);
         if (h->migration.name && !hook_error_may_pass(r))

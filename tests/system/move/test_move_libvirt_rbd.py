@@ -107,6 +107,15 @@ class Rbd(WithLibvirt, CephTest):
         self.virsh("start", "web")
         self.domain_runs_on(volid)
 
+    def test_a_node_without_the_secret_gets_it(self):
+        self.add_rbd()
+        self.power_off(self.boot(self.volid))
+        volid = self.move(self.volid, "kube", delete=1)
+        secret, = pathlib.Path(self.root, "etc/libvirt/secrets").glob("*.xml")
+        self.virsh("secret-undefine", secret.stem)
+        self.virsh("start", "web")
+        self.domain_runs_on(volid)
+
     def test_a_new_key_and_new_monitors_reach_libvirt(self):
         caps = {"mon": "profile rbd", "osd": "profile rbd"}
         self.add_rbd(username="web", keyring=self.new_key("web", **caps))

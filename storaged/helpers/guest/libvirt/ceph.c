@@ -117,3 +117,12 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
         }
         return n < 0 ? domain_fail("list its guests", err) : r;
 }
+
+int ceph_provide_secret(virConnect *connection, json_object *args, struct storaged_error *err)
+{
+        AUTO(freep) char *usage = NULL;
+
+        return str_printf(&usage, "storaged-%s", json_get_string(args, "storage"))
+                       ?: secret_store_ceph_key(connection, usage, json_get_string(args, "keyring"),
+                                                json_get_string(args, "user"), err);
+}

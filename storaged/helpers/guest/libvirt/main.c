@@ -142,6 +142,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return list_domains(connection, c.places, ret, err);
         if (str_eq(op, "ceph-check"))
                 return ceph_check_storage(connection, args, err);
+        if (str_eq(op, "ceph-provide"))
+                return ceph_provide_secret(connection, args, err);
         if (str_eq(op, "ceph-renew"))
                 return ceph_renew_storage(connection, args, ret, err);
         if (str_eq(op, "ceph-forget"))
