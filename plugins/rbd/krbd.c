@@ -223,6 +223,21 @@ static int map(RbdStore *s, rbd_image_t image, const char *name, const char *sna
         return r < 0 ? image_fail(s, r, "map", name, err) : 0;
 }
 
+/* A read-only mapping does not watch its image, which may have been enlarged, or replaced by one of the same name. */
+static bool catch_up(const char *device, rbd_image_t image)
+{
+        AUTO(closep) int fd = -EBADF;
+        char id[128] = "", path[64];
+
+        if (rbd_get_id(image, id, sizeof(id)) >= 0 && !attribute_is(device, "image_id", id))
+                return false;
+        if (!is_device_read_only(device))
+                return true;
+        (void) snprintf(path, sizeof(path), BUS "/devices/%s/refresh", device);
+        fd = open(path, O_WRONLY | O_CLOEXEC);
+        return fd >= 0 && write(fd, "1", 1) == 1;
+}
+
 int krbd_map(RbdStore *s, rbd_image_t image, const char *name, const char *snap, bool is_read_only, bool is_for_windows,
              STORAGED_ERR)
 {
@@ -232,7 +247,9 @@ int krbd_map(RbdStore *s, rbd_image_t image, const char *name, const char *snap,
 
         CEPH_WATCH(&s->cluster.watch, CONNECT_S * 1000 + CEPH_SHORT_MS, "map '%s'", name);
         list_blocklisted(s, &dead);
-        if (r >= 0 && device[0] && (strlist_has(&dead, device) || (!is_read_only && is_device_read_only(device)))) {
+        if (r >= 0 && device[0] &&
+            (strlist_has(&dead, device) || (!is_read_only && is_device_read_only(device)) ||
+             !catch_up(device, image))) {
                 r = krbd_unmap(s, name, snap, err);
                 device[0] = '\0';
         }

@@ -94,6 +94,15 @@ class Krbd(LabCase):
         self.must(1, f"pvesm set maps --krbd 0 && pvesm deactivate {a} && pvesm deactivate {b}")
         self.assertEqual(self.must(1, "ls /sys/bus/rbd/devices"), "")
 
+    def test_a_read_only_mapping_follows_its_volume(self):
+        ceph.make_pools(self.lab, ["old"])
+        self.must(1, f"pvesm add rbd old --pool old {ceph.RBD_LOGIN} --krbd 1")
+        volume = "old:vm-100-disk-0"
+        self.addCleanup(self.must, 1, f"pvesm deactivate {volume}; pvesm remove old")
+        for change, mib in (("alloc old 100 '' 4M", 4), (f"resize {volume} 8M", 8), (f"free {volume} && pvesm alloc old 100 '' 12M", 12)):
+            self.must(1, f"pvesm {change} && pvesm activate {volume} --mode read-only")
+            self.assertEqual(int(self.must(1, f"blockdev --getsize64 $(pvesm path {volume})")), mib << 20)
+
     def test_the_settings_of_a_site_reach_the_kernel(self):
         ceph.make_pools(self.lab, ["site"])
         login = ceph.RBD_LOGIN.replace(ceph.NETWORK[0], "mon1")
