@@ -49,16 +49,17 @@ int image_fail(RbdStore *s, int code, const char *action, const char *name, STOR
 int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode mode, rbd_image_t *ret, STORAGED_ERR)
 {
         rbd_image_t image = NULL;
-        int r = mode == IMAGE_READ ? rbd_open_read_only(s->io, name, &image, snap)
-                                   : rbd_open(s->io, name, &image, snap);
+        int r;
 
+        /* These are dozens of requests in a row, and busy OSDs are slow. Each request keeps its own timeout. */
+        ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
+        r = mode == IMAGE_READ ? rbd_open_read_only(s->io, name, &image, snap) : rbd_open(s->io, name, &image, snap);
         if (r == -ENOENT && snap && image_exists(s, name, NULL) == 1)
                 return error_set_param(err, r, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
                                        s->cluster.storage, name, snap);
         if (r < 0)
                 return image_fail(s, r, "open", name, err);
-        if (mode == IMAGE_WRITE) /* a guest that owns the image's lock carries a change out even if we give up */
-                ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
+        ceph_watch_again(&s->cluster.watch);
         *ret = image;
         return 0;
 }

@@ -191,8 +191,10 @@ static int rbdstore_activate_storage(void *self, STORAGED_ERR)
 
         STORE_WATCH(s, "reach pool '%s'", s->pool);
         r = look_twice(s, &unused, err);
+        ceph_watch_again(&s->cluster.watch);
         if (r >= 0)
                 r = trash_clean(s, err);
+        ceph_watch_again(&s->cluster.watch);
         return r < 0 ? r : import_clean(s, err);
 }
 
@@ -205,6 +207,7 @@ static void add_health(RbdStore *s, struct storaged_status *status)
         json_object *pool;
 
         ceph_add_degraded(&s->cluster, pools, false, status, &health);
+        s->is_full = strstr(status->reason, "OSD_FULL") || strstr(status->reason, "POOL_FULL");
         if (!ceph_check_raised(health, "POOL_APP_NOT_ENABLED") ||
             ceph_mon(&s->cluster, &map, NULL, "osd dump", NULL) < 0)
                 return;

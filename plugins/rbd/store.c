@@ -35,6 +35,9 @@ int store_open(RbdStore *s, STORAGED_ERR)
         AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;
         int r;
 
+        if (s->is_patient)
+                ceph_cluster_set_timeout(&s->cluster, "rados_osd_op_timeout", CEPH_OSD_OP_S);
+        s->is_patient = false;
         if (s->io && s->cluster.is_stale)
                 rados_ioctx_destroy(TAKE(s->io));
         r = ceph_cluster_connect(&s->cluster, err);
@@ -46,6 +49,18 @@ int store_open(RbdStore *s, STORAGED_ERR)
         if (r < 0)
                 return r;
         s->io = TAKE(io);
+        return 0;
+}
+
+int store_open_patiently(RbdStore *s, STORAGED_ERR)
+{
+        int r = store_open(s, err);
+
+        if (r < 0 || s->is_full || s->cluster.is_streaming)
+                return r;
+        s->is_patient = true;
+        ceph_cluster_set_timeout(&s->cluster, "rados_osd_op_timeout", CEPH_OSD_STREAM_S);
+        ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
         return 0;
 }
 

@@ -12,6 +12,8 @@ typedef struct RbdStore {
         CephCluster cluster;
         char *pool, *namespace, *data_pool; /* namespace and data_pool may be NULL */
         bool is_krbd;
+        bool is_full;     /* at the last status: writes hang until an administrator acts */
+        bool is_patient;  /* store_open_patiently() has raised the timeout */
         rados_ioctx_t io; /* NULL: not open */
 } RbdStore;
 
@@ -20,6 +22,11 @@ typedef struct RbdStore {
 
 /* Connects and opens the pool unless that is done. A watch must be set. */
 int store_open(RbdStore *s, STORAGED_ERR);
+/*
+ * The same for a change of names, which has several steps and can't be repeated. Until the next store_open(), requests
+ * wait as long as Ceph takes to replace a hung OSD.
+ */
+int store_open_patiently(RbdStore *s, STORAGED_ERR);
 /* A finding if the user may not write to that pool. Must be connected, with a watch. */
 int store_report_read_only(RbdStore *s, const char *pool, storaged_finding_fn fn, void *userdata);
 int store_fault(RbdStore *s, const char *name, STORAGED_ERR);

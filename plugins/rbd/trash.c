@@ -199,7 +199,7 @@ int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
         RbdStore *s = self;
 
         STORE_WATCH(s, "free '%s'", vol->name);
-        return store_open(s, err) ?: trash_put(s, vol->name, err);
+        return store_open_patiently(s, err) ?: trash_put(s, vol->name, err);
 }
 
 /* --- interrupted removals */

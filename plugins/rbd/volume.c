@@ -204,7 +204,7 @@ int rbdstore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_
         STORE_WATCH(s, "create a volume for guest %u", spec->vmid);
         r = spec->name ? check_name(s, spec->name, spec->vmid, err) : 0;
         if (r >= 0)
-                r = store_open(s, err);
+                r = store_open_patiently(s, err);
         if (r >= 0)
                 r = store_fault(s, "rbd.alloc.before", err);
         if (r < 0)
@@ -300,7 +300,7 @@ int rbdstore_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name,
         if (r >= 0 && name)
                 r = check_name(s, name, vmid, err);
         if (r >= 0)
-                r = store_open(s, err);
+                r = store_open_patiently(s, err);
         if (r >= 0)
                 r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &image, err);
         if (r >= 0)
@@ -373,7 +373,7 @@ int rbdstore_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED
                 return error_set(err, -EINVAL, "storage '%s': '%s' is already a template", s->cluster.storage,
                                  vol->name);
         (void) snprintf(base, sizeof(base), "base-%s", vol->name + strlen("vm-"));
-        r = store_open(s, err);
+        r = store_open_patiently(s, err);
         if (r >= 0)
                 r = image_open_whole(s, vol->name, NULL, IMAGE_READ, &image, err);
         if (r >= 0)
@@ -404,7 +404,7 @@ int rbdstore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
                         err, -EINVAL,
                         "storage '%s': '%s' is not a template; convert it to one, or choose a snapshot to clone",
                         s->cluster.storage, vol->name);
-        r = store_open(s, err);
+        r = store_open_patiently(s, err);
         if (r >= 0)
                 r = make_base_snapshot(s, vol->name, snap ? snap : TEMPLATE_SNAPSHOT, !snap, err);
         if (r >= 0)

@@ -451,19 +451,20 @@ static void job_prepare(VolumeJob *j)
                 job_admit(j);
 }
 
-/* A mount dies unnoticed. Its status is cheap, and keeps this node from hanging with a lock that all nodes need. */
-static bool needs_live_mount(const VolumeJob *j)
+/* A server dies unnoticed. Its status is cheap, and keeps this node from hanging with a lock that all nodes need. */
+static bool needs_live_server(const VolumeJob *j)
 {
         const StorageConfig *s = config_find(j->core->config, j->storage);
 
-        return s && s->is_shared && s->type && s->type->naming == STORAGED_NAMING_FILE &&
+        return s && s->is_shared && s->type &&
+               (s->type->naming == STORAGED_NAMING_FILE || s->type->naming == STORAGED_NAMING_RBD) &&
                volume_op_has(j->op, OP_LOCKED) && volume_op_get_scope(j->op) == LOCK_STORAGE;
 }
 
 /* Starts and changes wait through a stall. They do so before the lock is taken, so that other nodes don't wait, too. */
 static void job_prepare_patiently(VolumeJob *j)
 {
-        if (j->is_patient && !j->lock && (storage_may_be_stalled(j->core, j->storage) || needs_live_mount(j)))
+        if (j->is_patient && !j->lock && (storage_may_be_stalled(j->core, j->storage) || needs_live_server(j)))
                 volume_job_step(j, await_storage, job_prepare);
         else
                 job_prepare(j);

@@ -103,6 +103,16 @@ class Krbd(LabCase):
             self.must(1, f"pvesm {change} && pvesm activate {volume} --mode read-only")
             self.assertEqual(int(self.must(1, f"blockdev --getsize64 $(pvesm path {volume})")), mib << 20)
 
+    def test_a_clone_starts_on_slow_osds(self):
+        ceph.make_pools(self.lab, ["slow"])
+        self.must(1, f"pvesm add rbd slow --pool slow {ceph.RBD_LOGIN} && pvesm alloc slow 100 '' 4M && "
+                     "pvesm template slow:vm-100-disk-0 && pvesm clone slow:base-100-disk-0 200", timeout=120)
+        volume = "slow:base-100-disk-0/vm-200-disk-0"
+        self.addCleanup(self.must, 1, f"tc qdisc del dev vec1 root; pvesm deactivate {volume}; pvesm remove slow")
+        self.must(1, "tc qdisc add dev vec1 root handle 1: prio bands 4 && tc qdisc add dev vec1 parent 1:4 netem delay 300ms && "
+                     "tc filter add dev vec1 parent 1: protocol ip u32 match ip dport 6800 0xfff0 match u8 8 8 at 33 flowid 1:4")
+        self.must(1, f"pvesm activate {volume}", timeout=180)
+
     def test_the_settings_of_a_site_reach_the_kernel(self):
         ceph.make_pools(self.lab, ["site"])
         login = ceph.RBD_LOGIN.replace(ceph.NETWORK[0], "mon1")

@@ -15,6 +15,7 @@ from ceph import SCALE, CephTest, ceph, scaled
 from harness import MiB, main, run, wait_until
 
 SOON = 5.0          # what is promised
+CHANGE = 30.0       # the same for a change that has begun
 BUSY = 3 * SOON     # what this machine may take with everything else that runs on it
 
 
@@ -250,7 +251,9 @@ class TwoOsds(CephTest):
             return self.mon("osd map", pool=pool, object=name)["acting_primary"]
         vmid = next(n for n in range(100, 1000) if osd_of(f"rbd_id.vm-{n}-disk-0") != osd_of("rbd_directory"))
         volume, osd = self.d.alloc("kube", vmid=vmid, size="4096"), 1 - osd_of("rbd_directory")
-        for words in ("snapshot", "add", volume, "s1"), ("resize", volume, "8M"):
+        base = volume.replace("vm-", "base-")
+        for words in (("snapshot", "add", volume, "s1"), ("resize", volume, "8M"), ("free", volume), ("alloc", "kube", str(vmid), "", "4M"),
+                      ("template", volume)):
             with self.subTest(words[0]), concurrent.futures.ThreadPoolExecutor() as threads:
                 ceph.osd_stop(self.lab, osd)
                 try:
@@ -259,10 +262,12 @@ class TwoOsds(CephTest):
                 finally:
                     ceph.osd_resume(self.lab, osd)
                 change.result()
+        self.assertEqual(self.d.volids("kube"), [base])
+        self.d.pvesm("alloc", "kube", str(vmid), volume.split(":")[1], "4M")
         ceph.osd_stop(self.lab, osd)
         with concurrent.futures.ThreadPoolExecutor() as threads:
             try:  # a second try could hit a new volume of that name
-                self.assertNotEqual(threads.submit(self.d.pvesm, "free", volume, check=False).result(timeout=3 * SOON).rc, 0)
+                self.assertNotEqual(threads.submit(self.d.pvesm, "free", volume, check=False).result(timeout=CHANGE + 3 * SOON).rc, 0)
             finally:
                 ceph.osd_resume(self.lab, osd)
 
