@@ -620,6 +620,7 @@ sub succeeds {
 # A step after QEMU has merged two images. It must happen, or the next start opens a stale image. So it is repeated
 # while storaged, the lock or quorum is missing, and once after any other refusal. %$step has:
 #   params   of the request
+#   insists  it is also repeated while something else is in the way, such as a lost node's unfinished change
 #   unsent   Proxmox VE's own step; only safe while storaged has got no request
 #   on_files the step without a lock; safe even if storaged takes it at the same time. Returns true if it is done
 #   danger   what the user must know while it is not done
@@ -636,9 +637,9 @@ sub step_after_merge {
         return 1 if $scfg->{path} && succeeds($step->{on_files});
 
         my $is_refusal = $reply->{status} !~ /^(?:0|503|504)$/;
-        last                                                    if now() >= $end || ($is_refusal && $refusals++);
+        last if now() >= $end || ($is_refusal && $refusals++ && !($step->{insists} && $reply->{status} == 409));
         warn "$reply->{error}\n$step->{danger}\nTrying again\n" if !$tries++;
-        succeeds(sub { activate_volume($builtin, $storeid, $scfg, $volname) }) if $is_refusal; # the lease may be missing
+        succeeds(sub { activate_volume($builtin, $storeid, $scfg, $volname) }) if $is_refusal && $refusals == 1; # the lease may be missing
         sleep 1;
     }
     die "$reply->{error}\n$step->{danger}\n";
@@ -687,6 +688,7 @@ sub drop_merged {
     if ($snapname eq 'current') {
         my $inode = inode_of($path);
 
+        $step{insists}  = $scfg->{vgname};
         $step{on_files} = sub { drop_overlay_file($builtin, $scfg, $storeid, $volname, $inode) };
         $step{danger}   = "DANGER: the guest now writes to the snapshot of '$storeid:$volname', and its next start or"
             . " migration may get OLD DATA from '$path'. Before that, if the snapshot's image still exists, remove"
@@ -722,9 +724,18 @@ sub volume_snapshot_info {
     my ($builtin, $scfg, $storeid, $volname) = my @volume = @_;
     my $merged = snapshot_to_merge();
 
-    must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $merged)
-        if defined $merged && thin_snapshots($scfg, $storeid, $volname)->{$merged};
-    return chain_info(@volume);
+    return chain_info(@volume) if !defined $merged || !$scfg->{vgname};
+    if (thin_snapshots($scfg, $storeid, $volname)->{$merged}) {
+        must_change(POST => 'prepare-merge', $storeid, $volname, snapname => $merged);
+        return chain_info(@volume);
+    }
+
+    # A step that changes nothing: what would refuse the step after the merge must do so now.
+    activate_volume($builtin, $storeid, $scfg, $volname);
+    my $info = chain_info(@volume);
+
+    chain_step($storeid, $volname, resize => 'current', bytes => $info->{current}{'virtual-size'});
+    return $info;
 }
 
 # By volume and snapshot: those that are being deleted from another branch than the running guest's.

@@ -16,6 +16,7 @@
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/lease.h"
+#include "core/volume/managed.h"
 #include "core/volume/shared-disk.h"
 #include "wire/json-rows.h"
 
@@ -122,6 +123,22 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
                job_aside(j, is_in_a_config, &(ConfigSearch) { other, volname_canonical(v->volname) }, &ignored) == 0;
 }
 
+/* A change also concerns the volume's snapshots. */
+static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
+{
+        const char *name = volname_canonical(v->volname);
+        const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
+
+        JSON_EACH (row, json_get(a->data, "active")) {
+                const char *layer = str_skip(json_get_string(row, "lv") ?: "", "snap_");
+
+                if (volume_op_has(v->op, OP_WRITES) && layer && strncmp(layer, name, n_stem) == 0 &&
+                    layer[n_stem] == '_' && json_get_uint(row, "open", 0) > 0)
+                        return true;
+        }
+        return group_is_open(a, name);
+}
+
 /* A node that has lost the storage can still tell that it does not use the volume, and then it stops no guest. */
 static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeAnswer *refusal, bool is_forced,
                          struct storaged_error *err)
@@ -129,7 +146,7 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, err);
 
-        if (r < 0 || (answers.items[0].data ? !group_is_open(&answers.items[0], v->volname) : is_forced))
+        if (r < 0 || (answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced))
                 return r;
         if (answers.items[0].data)
                 return error_set(err, -EBUSY,
@@ -141,6 +158,22 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
                          "can't activate volume '%s:%s': node '%s' may use it without a lease (%.500s); start "
                          "storaged there, or use --force if you are sure that it doesn't",
                          v->storage, v->volname, refusal->node, answers.items[0].err.text);
+}
+
+/*
+ * By the time Proxmox VE asks for a change, it has stopped the guest or merged its snapshot, and can't undo that. So
+ * the evidence that would start the guest is enough.
+ */
+static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char vg[128];
+
+        if (!s || !storage_get_volume_group(s) || !(volume_op_has(v->op, OP_LIVE) || json_get(v->args, "reclaim")))
+                return false;
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
+        return job_managed_get(j, v->storage, &ignored) > 0 && check_refusal(j, v, vg, refusal, false, &ignored) >= 0;
 }
 
 /* If this fails, no node counts as fenced. */
@@ -180,7 +213,7 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
                 return 0;
         r = ask_to_forget(j, v, s->type->name, NULL, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++)
-                if (answers.items[i].err.code < 0)
+                if (answers.items[i].err.code < 0 && !is_excused(j, v, &answers.items[i]))
                         r = error_set(err, -EBUSY,
                                       "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
                                       v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);

@@ -5,10 +5,13 @@
 The tests run in the order of their names.
 """
 import os
+import shlex
+import shutil
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from harness import main, wait_until
+import pveplugin
+from harness import REPO, main, wait_until
 from labcase import LabCase
 from labfence import ALL, FenceWords
 from labkit import cluster, san
@@ -51,6 +54,35 @@ class Leases(FenceWords, LabCase):
         self.must(2, f"rm /etc/pve/priv/storaged/running/n2.json && mkdir -p $(dirname {conf}) && echo scsi0: {volume} > {conf}")
         self.refused(1, f"pvesm activate {volume}", "n2")
         self.must(1, f"rm {conf} && pvesm activate {volume} && rm /usr/sbin/qm", timeout=120)
+        for n in 1, 2:
+            cluster.restart_storaged(self.lab, n)
+
+    def pve_error(self, *calls):
+        text = self.must(1, shlex.join(pveplugin.command(*calls, top="/share/plugin")), timeout=600)
+        return "".join(outcome.error for outcome in pveplugin.outcomes(text))
+
+    def test_2_proxmox_ve_ends_a_merge_beside_a_silent_node_or_does_not_begin_it(self):
+        conf, volume = "/etc/pve/nodes/n2/qemu-server/150.conf", "ibm:vm-150-disk-0.qcow2"
+        switch, begin = "/etc/pve/priv/storaged/managed/ibm", ("qemu_volume_snapshot_delete", volume, "s1")
+        for folder in "pve", "tests/pve":
+            shutil.copytree(f"{REPO}/{folder}", f"{self.lab.share}/plugin/{folder}")
+        self.must(1, f"""pvesm set ibm --snapshot-as-volume-chain 1 && pvesm alloc ibm 150 '' 4M --format qcow2 && pvesm snapshot add {volume} s1 &&
+                  pvesm activate {volume} && install /bin/false /usr/sbin/qm && mkdir -p $(dirname {switch} {conf}) && touch {switch}""", timeout=240)
+        cluster.restart_storaged(self.lab, 1)
+        self.must(2, f"pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid; echo scsi0: {volume} > {conf}", timeout=120)
+        self.assertIn("node 'n2' may still have devices", self.pve_error(begin))
+        self.must(1, f"rm {conf}")
+        self.assertEqual(self.pve_error(begin), "")
+        # After the merge, QEMU writes to the snapshot. An obstacle that has come meanwhile is gone after the second refusal.
+        self.must(1, "exec 3<> /dev/ibm/snap_vm-150-disk-0_s1.qcow2; sleep infinity > /dev/null 2>&1 < /dev/null & echo $! > /run/merged")
+        self.must(1, f"echo scsi0: {volume} > {conf}")
+        drop = f"""BEGIN {{ *CORE::GLOBAL::sleep = sub {{ unlink '{conf}' if $::pauses++ }} }} use PVE::Storage;
+            PVE::Storage::volume_snapshot_delete({{ ids => {{ ibm => {{ type => 'lvm', vgname => 'ibm' }} }} }}, '{volume}', 'current', 1)"""
+        self.must(1, shlex.join(["perl", "-I/share/plugin/tests/pve/lib", "-e", drop]), timeout=600)
+        self.assertEqual([lv for lv in self.volumes() if "150" in lv], ["vm-150-disk-0.qcow2"])
+        self.must(1, "pkill -F /run/merged; pidwait -F /run/merged; true")
+        self.assertEqual(self.pve_error(("vdisk_free", volume)), "")
+        self.must(1, f"rm /usr/sbin/qm {switch} && pvesm set ibm --delete snapshot-as-volume-chain", timeout=120)
         for n in 1, 2:
             cluster.restart_storaged(self.lab, n)
 
