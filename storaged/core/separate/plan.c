@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The plan: what a separation would do, and all that stands in its way. It changes nothing. */
 #include "cluster/membership.h"
+#include "core/config/cluster-file.h"
 #include "core/fencing/upkeep.h"
 #include "core/ha/store/store.h"
 #include "core/isolate/isolate.h"
@@ -86,6 +87,30 @@ static int add_managers(Core *c, void *plan, struct storaged_error *err)
                         return error_set(err, r, "can't read %s/%s: %s", c->paths.cluster, files[i].name,
                                          fs_strerror(r));
         }
+        return 0;
+}
+
+/* Proxmox VE's HA looks at no storage, and prefers the node that has the fewest of its guests. */
+static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL, *remedy = NULL;
+        AUTO_JSON *status = NULL;
+        json_object *services;
+        size_t len = 0;
+        int r = job_read_file(j, &(ClusterFileType) { "ha/manager_status" }, &text, &len, err);
+
+        if (r < 0 || json_parse(text, len, &status) < 0)
+                return r;
+        services = json_get(status, "service_status");
+        if (!json_object_is_type(services, json_type_object) || json_object_object_length(services) == 0 ||
+            json_get(status, "disarm") ||
+            !str_eq(json_get_string(json_get(status, "node_status"), plan->node), "online"))
+                return 0;
+        if (str_printf(&remedy, "run ha-manager crm-command node-maintenance enable %s", plan->node) < 0)
+                return error_oom(err);
+        finding_add(plan, FINDING_HA, "HA may move guests to node '%s', which is about to lose their storages",
+                    plan->node);
+        finding_set_remedy(plan, remedy);
         return 0;
 }
 
@@ -307,7 +332,9 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
                 r = add_storages(j, node, ret, err) ?: check_unshared(j, ret, err);
         if (r >= 0)
                 r = add_ha_resources(j, fencing, ret, err);
-        return r < 0 ? r : job_aside(j, add_managers, ret, err);
+        if (r >= 0)
+                r = job_aside(j, add_managers, ret, err);
+        return r < 0 || !services_belong_to_pve(c) ? r : check_pve_recovery(j, ret, err);
 }
 
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err)

@@ -378,6 +378,20 @@ class ProxmoxVe(SeparateTest):
             self.separate("abort", on=side)
         self.assertEqual((self.first.d.get("/cluster/separate"), self.storages(self.first)), ([], {"sh": None}))
 
+    def test_ha_must_not_recover_guests_on_the_node(self):
+        def set_state(state):
+            status.write_text(json.dumps({"node_status": {"n1": "online", "n3": state}, "service_status": {"vm:200": {"node": "n1"}}}))
+        self.begin()
+        for n in self.nodes:
+            run("install", "-D", "/dev/null", n.path("usr/bin/pmxcfs"))
+        status = pathlib.Path(self.first.pve, "ha/manager_status")
+        status.parent.mkdir(exist_ok=True)
+        for phase in "prepare", "move", "detach":
+            set_state("online")
+            self.refuses(phase, "node-maintenance enable n3")
+            set_state("maintenance")
+            self.separate(phase)
+
     def test_its_steps_are_printed_and_checked(self):
         self.begin()
         self.add_guest(101)
