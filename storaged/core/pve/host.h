@@ -16,8 +16,9 @@ void pve_probe(Core *c, reply_fn fn, void *userdata);
 /*
  * Fails unless the plugin serves storages of that type on all nodes. The error says which node lacks it and what to do,
  * but not why it is needed. Offline nodes are appended to `offline`; if that is NULL, they are an error too.
+ * `too_old`: a version of the plugin that is not enough, or NULL.
  */
-int job_pve_require(Job *j, const char *type, StrList *offline, struct storaged_error *err);
+int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err);
 /* The same for a new group with locks, whose error says why. It does nothing on other nodes than Proxmox VE's. */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 

@@ -53,7 +53,7 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
         struct storaged_error need = STORAGED_ERROR_INIT, why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         bool is_needed = find_need(d, &need) < 0;
-        /* Of such a type, the plugin only keeps the properties. */
+        /* Of such a type, the plugin only keeps the properties; that of 0.3.0 only for whole LUNs. */
         bool stays_unmanaged = storage_has_sessions(d->storage) && !storage_is_added_type(d->storage);
         AUTO_JSON *here = NULL;
         int r;
@@ -66,6 +66,7 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
             !json_get(json_get(here, "types"), d->storage->type_name))
                 return 0;
         r = job_pve_require(j, stays_unmanaged ? NULL : d->storage->type_name,
+                            stays_unmanaged && !storage_has_whole_luns(d->storage) ? "0.3.0" : NULL,
                             is_needed && !d->is_forced ? NULL : &offline, &why);
         if (r < 0 && is_needed)
                 return error_set_param(err, r, need.param, "storage '%s': %.200s, and %.600s%s", d->id, need.text,

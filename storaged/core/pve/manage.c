@@ -141,7 +141,7 @@ static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
         if (!s->type || !s->type->has_plugin)
                 return error_set(err, -EOPNOTSUPP, "can't manage storage '%s': storaged has no plugin for type '%s'",
                                  s->id, s->type_name);
-        r = job_pve_require(j, s->type->name, m->is_forced ? &offline : NULL, &why);
+        r = job_pve_require(j, s->type->name, NULL, m->is_forced ? &offline : NULL, &why);
         if (r < 0)
                 return error_set(err, r, "can't manage storage '%s': %.700s%s", m->storage, why.text,
                                  r == -EHOSTDOWN ? ", or pass over it with --force" : "");
