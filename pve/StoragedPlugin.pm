@@ -193,6 +193,16 @@ sub on_delete_hook {
     return $result;
 }
 
+# Proxmox VE takes more spellings than storaged, for which the storage would become inactive.
+sub on_update_hook {
+    my ($builtin, $storeid, $changes, @more) = @_;
+    my ($dir) = grep { m{\A/ | // | (?:\A|/) \.{1,2} (?:/|\z)}x } sort values %{ $changes->{'content-dirs'} // {} };
+
+    die "content-dirs: invalid directory '$dir' for managed storage '$storeid': use a plain relative path, such as my/isos\n"
+        if defined $dir;
+    return $builtin->on_update_hook($storeid, $changes, @more);
+}
+
 # For a new storage of any volume group. Proxmox VE writes $scfg afterwards.
 sub announce {
     my ($storeid, $scfg) = @_;
@@ -447,6 +457,62 @@ sub can_become_thin {
     return !grep { has_old_machine($_) } split /^\[/m, $conf;
 }
 
+# --- guests that wait for their storage
+
+# Also the states that such a guest passes through when it is migrated or saved.
+sub is_waiting {
+    my ($vmid) = @_;
+    my $status = eval { PVE::QemuServer::Monitor::mon_cmd($vmid, 'query-status')->{status} };
+
+    return !$status || $status =~ /\A(?:io-error|finish-migrate|postmigrate|save-vm)\z/x;
+}
+
+# In a process of its own, which has none of the task's locks. Returns when $pipe is closed and the guest does not wait.
+sub outlast_wait {
+    my ($vmid, $handle, $pipe) = @_;
+    my $get_pid = sub { PVE::QemuServer::Helpers::vm_running_locally($vmid) // 0 };
+
+    local $0 = "storaged-pve: guarding guest $vmid";
+    local @SIG{qw(INT TERM QUIT HUP PIPE)} = (('DEFAULT') x 4, 'IGNORE');
+    my $null = POSIX::open('/dev/null', POSIX::O_RDWR());
+
+    POSIX::dup2($null, $_) for grep { $_ != fileno $handle && $_ != fileno $pipe } map { /(\d+)\z/ } glob '/proc/self/fd/*';
+    readline $pipe;
+    my $pid = $get_pid->();
+
+    sleep 2 while $pid && $pid == $get_pid->() && is_waiting($vmid);
+    return;
+}
+
+# When a backup or a live restore closes its connection to qmeventd, that ends a guest which is paused for an I/O error,
+# as when its thin disk has to grow. So another process keeps the connection. Returns what the task closes instead.
+sub hand_over {
+    my ($vmid, $handle) = @_;
+
+    pipe(my $reader, my $writer) or return $handle;
+    my $child = fork // return $handle;
+
+    if (!$child) {
+        POSIX::setsid(); # the task may be stopped
+        POSIX::_exit(0) if fork // POSIX::_exit(1);
+        POSIX::_exit(eval { outlast_wait($vmid, $handle, $reader); 0 } // 1);
+    }
+    local $? = 0;
+    waitpid $child, 0;
+    return $? > 0 ? $handle : $writer;
+}
+
+my $register_handle;
+
+sub guard_against_qmeventd {
+    return if $register_handle;
+    $register_handle = PVE::QemuServer->can('register_qmeventd_handle') or return;
+
+    no warnings qw(once redefine); ## no critic (ProhibitNoWarnings)
+    *PVE::QemuServer::register_qmeventd_handle = sub { return hand_over($_[0], scalar $register_handle->(@_)) };
+    return;
+}
+
 # --- leases
 
 sub is_disk {
@@ -473,6 +539,7 @@ sub activate_volume {
     $reply->{error} .= '; under `pmxcfs -l`, and only if the other nodes are off, remove ' . switch_path($storeid) . ' to start guests without leases'
         if ($reply->{error} // '') =~ /Corosync does not answer/ && !$scfg->{thin};
     data_of($reply);
+    guard_against_qmeventd();
     borrow_room($storeid, $volname);
     return 1;
 }
@@ -865,6 +932,7 @@ sub lacks_room_for_overlay {
 sub volume_rollback_is_possible {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $blockers) = @_;
 
+    data_of(change(change => GET => '/version')); # next, the guest is stopped and locked
     return $builtin->volume_rollback_is_possible($scfg, $storeid, $volname, $snapname, $blockers)
         if !is_chain($builtin, $scfg, $volname);
     if (my $snapshot = thin_snapshots($scfg, $storeid, $volname)->{$snapname}) {
@@ -952,6 +1020,16 @@ sub get_formats {
     return { %$formats, valid => { $formats->{default} => 1 } };
 }
 
+# The built-in method would send the top layer of a qcow2 image as the disk's raw data.
+sub volume_export {
+    my ($class, @args) = @_;
+    my (undef, $storeid, undef, $volname) = @args;
+
+    die "can't export '$storeid:$volname': Proxmox VE would send this qcow2 image as raw data; use storagectl export\n"
+        if $volname =~ /\.qcow2\z/ && PVE::Storage::Custom::Storaged::Type::is_managed($storeid);
+    return $class->SUPER::volume_export(@args);
+}
+
 sub volume_has_feature {
     my ($class, @args) = @_;
     my ($scfg, $feature, $storeid, $volname, $snapname) = @args;
@@ -1018,7 +1096,7 @@ use Sys::Hostname qw(hostname);
 # Where the storage's id is among a method's arguments.
 my %STOREID_AT = (
     (map { $_ => 0 } qw(check_connection activate_storage status list_images activate_volume deactivate_volume)),
-    (map { $_ => 0 } qw(alloc_image free_image create_base on_delete_hook volume_qemu_snapshot_method)),
+    (map { $_ => 0 } qw(alloc_image free_image create_base on_update_hook on_delete_hook volume_qemu_snapshot_method)),
     (map { $_ => 1 } qw(volume_size_info clone_image rename_volume volume_resize volume_import)),
     (map { $_ => 1 } qw(volume_snapshot_info rename_snapshot)),
     (map { $_ => 1 } qw(volume_snapshot volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),

@@ -22,7 +22,7 @@ my %ANSWERS = (
     volume_qemu_snapshot_method => 'mixed',
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
-    qw(volume_snapshot_delete rename_snapshot on_add_hook qemu_blockdev_options),
+    qw(volume_snapshot_delete rename_snapshot on_add_hook on_update_hook volume_export qemu_blockdev_options),
 );
 for my $name (keys %ANSWERS) {
     *{ qualify_to_ref($name) } = sub { push @calls, $name; return $ANSWERS{$name} };
