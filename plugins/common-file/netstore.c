@@ -19,6 +19,7 @@
 #define BUSY_MS 8000u   /* other operations can wait longer for a mount that guests keep busy */
 #define SLOW_MS 1000u
 #define MEASURE_MS 100u
+#define ANSWER_MS 300u
 #define SCAN_MS 10000u
 
 static const NetStoreKind *kind_of(const NetStore *n)
@@ -121,6 +122,13 @@ void netstore_measure(NetStore *n)
 {
         if (check_server(n, MEASURE_MS, NULL) >= 0 && find_mount(n, false, NULL) > 0 && probe(n, 0) >= 0)
                 (void) probe(n, 0);
+}
+
+bool netstore_answers(NetStore *n)
+{
+        if (find_mount(n, false, NULL) <= 0 || (n->probe && probe(n, 0) == -EINPROGRESS))
+                return false;
+        return probe(n, ANSWER_MS) >= 0;
 }
 
 /* As find_mount(), but the mount must also answer. */

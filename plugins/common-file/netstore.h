@@ -41,6 +41,8 @@ int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR);
 bool netstore_is_slow(const NetStore *n);
 /* For a type that has asked its server in another way, in vain: finds out over several calls if it is only slow. */
 void netstore_measure(NetStore *n);
+/* Likewise: whether the mount answers right now. */
+bool netstore_answers(NetStore *n);
 
 int netstore_activate(void *self, STORAGED_ERR);
 int netstore_deactivate(void *self, STORAGED_ERR);

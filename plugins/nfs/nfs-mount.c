@@ -87,16 +87,19 @@ static bool is_same_change(const struct nfs_stat_64 *a, const struct nfs_stat_64
                a->nfs_mtime_nsec == b->nfs_mtime_nsec;
 }
 
-bool same_export(Link *ours, const char *options, const char *addr)
+bool same_export(Link *ours, const char *options, const MountInfo *m)
 {
+        const char *colon = strstr(m->source, ":/");
         AUTO(server_deinit) Server s = { 0 };
-        Link theirs = LINK_INIT(&s, ours->export_path);
+        Link theirs = LINK_INIT(&s, colon ? colon + 1 : NULL);
         char root[] = "/";
         bool is_same = false;
 
-        if (server_init(&s, ours->server->remote.host, addr, options, NULL) < 0)
+        if (!colon || !m->addr[0] || server_init(&s, ours->server->remote.host, m->addr, options, NULL) < 0)
                 return false;
-        link_prefer(&theirs, ours->version);
+        if (!mount_is_of_export(m, ours->export_path))
+                link_prefer(ours, mount_version(m));
+        link_prefer(&theirs, ours->nfs ? ours->version : ours->preferred);
         for (unsigned i = 0; i < TRIES && !is_same; i++) {
                 LinkStat a = { .path = root }, b = { .path = root };
 

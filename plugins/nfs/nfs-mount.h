@@ -13,11 +13,11 @@ bool mount_is_of_export(const MountInfo *m, const char *export_path);
 /* Whether this is a mount of this export, with the server's name or one of its known addresses. */
 bool mount_is_of(const MountInfo *m, const Server *s, const char *export_path);
 /*
- * Whether the server at `addr` is our server, by comparing the export's root directory. With NFSv4.1 and later the
+ * Whether the mount is of our export, by comparing the root directories of the two. With NFSv4.1 and later the
  * kernel detects that two addresses belong to the same server, and then its mount table shows the first address for all
  * mounts. Has a timeout.
  */
-bool same_export(Link *ours, const char *options, const char *addr);
+bool same_export(Link *ours, const char *options, const MountInfo *m);
 /*
  * Whether a mount lacks one of the configured options; `ret` gets the first one. Both lists are separated by commas.
  * Skips options that the kernel's table doesn't show unchanged.

@@ -8,7 +8,8 @@
  *   data      the kernel's mount. For guests, qemu-img and all changes. Only accessed after the server has answered.
  *
  * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, with the mount for both.
- * So is one with Kerberos or TLS, and one whose server is too slow for our timeouts, while that lasts.
+ * So is one with Kerberos or TLS; and, while that lasts, one whose server is too slow for our timeouts or is reached
+ * only by the existing mount.
  *
  * Invariants: only a probe's thread accesses the mount unless the server has just answered; only this export is ever
  * mounted at its path; a failed activation leaves no mount.
@@ -46,11 +47,14 @@ typedef struct Nfs {
         int our_mount;
         char *our_source; /* NULL: none yet */
         MountProbe *probe;
+        uint64_t reconnect_ms; /* until then only the mount is used, because of `link_error` */
+        struct storaged_error link_error;
         bool is_nested, was_nested; /* the directory of the disks is an export of its own */
 } Nfs;
 
 enum { NFS_E_MOUNT_ONLY = 1 };
 
+#define RECONNECT_MS 10000u
 #define STALE_TEXT                                                                                                   \
         "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and programs " \
         "that use it on this node, and storaged mounts it again"
@@ -79,7 +83,8 @@ static bool is_our_export(Nfs *n, const MountInfo *m)
         if (remote_resolve(&n->server.remote, wait_now_ms() + WAIT_SILENCE_MS, NULL) == 0 &&
             mount_is_of(m, &n->server, n->export_path))
                 return true;
-        return mount_is_of_export(m, n->export_path) && m->addr[0] && same_export(&n->link, n->options, m->addr);
+        /* For NFSv4 the kernel shows the path with its links resolved. */
+        return (mount_version(m) == 4 || mount_is_of_export(m, n->export_path)) && same_export(&n->link, n->options, m);
 }
 
 /* 1 and *ret: our export is mounted; 0: nothing is mounted. Any other mount is an error. */
@@ -155,13 +160,20 @@ static int check_server(Nfs *n, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        if (n->is_mount_only || is_slow(n))
+        if (n->is_mount_only || is_slow(n) || wait_now_ms() < n->reconnect_ms)
                 return use_mount_only(n);
         if (!n->link.nfs && mount_find(MOUNT_TABLE, n->fs.path, &m, NULL) == 1 && mount_version(&m))
                 link_prefer(&n->link, mount_version(&m));
         r = link_check(&n->link, &why);
         if (r < 0 && !n->link.nfs && n->link.lacks_v4_0) {
                 n->is_mount_only = true;
+                return use_mount_only(n);
+        }
+        /* A new connection also needs the name service, and for NFSv3 the portmapper and mountd. Guests don't. */
+        if (r < 0 && r != -EACCES && r != -EPERM && !n->link.nfs && m.source &&
+            mount_is_of(&m, &n->server, n->export_path) && netstore_answers(&n->net)) {
+                n->reconnect_ms = wait_now_ms() + RECONNECT_MS;
+                n->link_error = why;
                 return use_mount_only(n);
         }
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
@@ -538,7 +550,13 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 
         if (r == -ETIMEDOUT)
                 netstore_measure(&n->net);
-        return r == NFS_E_MOUNT_ONLY ? netstore_status(n, ret, err) : r;
+        if (r != NFS_E_MOUNT_ONLY)
+                return r;
+        r = netstore_status(n, ret, err);
+        if (r >= 0 && !ret->reason[0] && wait_now_ms() < n->reconnect_ms)
+                (void) snprintf(ret->reason, sizeof(ret->reason), "only the existing mount works: %.220s",
+                                n->link_error.text);
+        return r;
 }
 
 /*

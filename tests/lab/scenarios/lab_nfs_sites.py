@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import main, wait_until
 from labcase import LabCase
+from labkit import cluster
 
 SERVER = """modprobe nfsd; mountpoint -q /proc/fs/nfsd || mount -t nfsd nfsd /proc/fs/nfsd
 mount -t tmpfs none /srv && rpcbind -w && rpc.mountd && exportfs -o ro,fsid=0,no_subtree_check 10.77.0.0/16:/srv &&
@@ -63,6 +64,28 @@ class Sites(LabCase):
         self.must(1, "pvesm set outer --disable 0")
         self.wait_status("outer", '"active":1')
         self.must(1, "pvesm free outer:100/vm-100-disk-0.raw")
+
+    def test_2_an_export_that_the_kernel_shows_by_another_path(self):
+        self.export("real", 7)
+        self.must(2, "mkdir /srv/real/a /srv/real/b && ln -s a /srv/real/link")
+        for name, export in ("link", "/real/link"), ("slashes", "/real//b"):
+            self.must(1, f"pvesm add nfs {name} --server 10.77.2.2 --export {export} --nodes n1", timeout=120)
+            self.addCleanup(self.on, 1, f"pvesm remove {name}")
+            self.must(1, f"pvesm alloc {name} 100 '' 4M --format qcow2 && pvesm snapshot add {name}:100/vm-100-disk-0.qcow2 first", timeout=120)
+        self.must(1, "mkdir /mnt/pve/other && mount 10.77.2.2:/real/b /mnt/pve/other")
+        self.addCleanup(self.must, 1, "umount /mnt/pve/other")
+        self.assertIn("not NFS export", self.on(1, "pvesm add nfs other --server 10.77.2.2 --export /real --nodes n1 2>&1")[1])
+
+    def test_2_guests_start_without_the_name_service(self):
+        self.export("named", 8)
+        self.must(1, "echo 10.77.2.2 nas >> /etc/hosts")
+        self.add("named", "nas")
+        volume = "named:100/vm-100-disk-0.raw"
+        self.must(1, "pvesm alloc named 100 '' 4M && sed -i '/ nas$/d' /etc/hosts")
+        self.addCleanup(self.must, 1, "echo 10.77.2.2 nas >> /etc/hosts")
+        cluster.restart_storaged(self.lab, 1)
+        self.wait_status("named", "only the existing mount works")
+        self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=120)
 
     def test_3_the_server_gets_a_new_address(self):
         self.wait_unmounted()  # the new mount would share its connection
