@@ -157,11 +157,57 @@ static uint64_t next_pause(uint64_t pause, uint64_t max)
         return pause * 2 > max ? max : pause * 2;
 }
 
+/* Whether the refresh waits for a health check, which hangs with a dead mount until its own long timeout. */
+static bool is_behind_inspection(const StorageRuntime *rt)
+{
+        return rt && rt->type->is_probed && rt->status.state == STORAGE_ACTIVE && rt->is_refreshing && rt->is_calling &&
+               rt->queue.head && str_eq(rt->queue.head->op, "health");
+}
+
+static bool is_silence(int code)
+{
+        return code == -ETIMEDOUT || code == -EHOSTUNREACH || code == -ECONNREFUSED || code == -ENETUNREACH ||
+               code == -EHOSTDOWN;
+}
+
+static void runtime_look_again(StorageRuntime *rt, uint64_t after_usec);
+
+static int probe_aside(Job *j, void *id, json_object **ret, struct storaged_error *err)
+{
+        const StorageCall call = { .op = "status", .fd = -1, .timeout_usec = SLOW_STATUS_TIMEOUT_USEC };
+        Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, id);
+        int r = s && s->type ? job_worker(j, s->type, s, &call, ret, err) : -ECANCELED;
+        StorageRuntime *rt = r == -ECANCELED ? NULL : runtime_find(c->storages, id);
+
+        if (!is_behind_inspection(rt))
+                return 0;
+        if (is_silence(r)) {
+                runtime_set_state(rt, STORAGE_UNRESPONSIVE, err->text);
+                runtime_report(rt);
+        } else {
+                runtime_look_again(rt, STATUS_TIMEOUT_USEC);
+        }
+        return 0;
+}
+
+static void on_probed(void *id, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply, (void) err;
+        free(id);
+}
+
 static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
 {
+        StorageRuntime *rt = userdata;
+        char *id = is_behind_inspection(rt) ? strdup(rt->id) : NULL;
+
         (void) source;
         (void) usec;
-        runtime_refresh(userdata);
+        if (id)
+                job_begin(rt->table->core, &(JobSpec) { "probe", id, .run = probe_aside, .data = id }, on_probed, id);
+        else
+                runtime_refresh(rt);
         return 0;
 }
 
@@ -431,9 +477,7 @@ static void on_status(void *userdata, const char *body, size_t len, const struct
         if (rt->is_retired || (err && rt->is_closing)) {
                 /* this says nothing about the storage */
         } else if (err) {
-                bool silent = err->code == -ETIMEDOUT || err->code == -EHOSTUNREACH || err->code == -ECONNREFUSED ||
-                              err->code == -ENETUNREACH || err->code == -EHOSTDOWN ||
-                              (err->code == -EAGAIN && rt->n_hangs > 0);
+                bool silent = is_silence(err->code) || (err->code == -EAGAIN && rt->n_hangs > 0);
 
                 runtime_set_state(rt, silent ? STORAGE_UNRESPONSIVE : STORAGE_INACTIVE, err->text);
         } else if (json_parse(body, len, &status) < 0) {
@@ -504,6 +548,8 @@ static void runtime_refresh(StorageRuntime *rt)
         if (rt->is_refreshing)
                 return;
         rt->is_refreshing = true;
+        if (is_behind_inspection(rt))
+                runtime_look_again(rt, STATUS_TIMEOUT_USEC);
         if (!can_survey || !survey_add(survey_get(&t->surveys, t->core, t->lender, rt->type), &rt->survey))
                 runtime_refresh_alone(rt);
 }

@@ -87,6 +87,23 @@ class Sites(LabCase):
         self.wait_status("named", "only the existing mount works")
         self.must(1, f"pvesm activate {volume} && pvesm deactivate {volume}", timeout=120)
 
+    def test_2_the_server_dies_during_an_inspection(self):
+        self.must(2, "mkdir /srv/frozen && truncate -s 16M /run/frozen && mkfs.ext4 -q /run/frozen && modprobe loop; "
+                     "mount /run/frozen /srv/frozen && "
+                     "exportfs -o rw,no_subtree_check,fsid=9,no_root_squash 10.77.0.0/16:/srv/frozen")
+        self.add("frozen")
+        self.wait_status("frozen", '"active":1')
+        self.addCleanup(self.wait_status, "frozen", '"active":1')
+        self.must(2, "fsfreeze -f /srv/frozen")
+        self.addCleanup(self.must, 2, "fsfreeze -u /srv/frozen")
+        self.must(1, "mkdir -p /etc/libvirt; echo 'user = \"nobody\"' > /etc/libvirt/qemu.conf")
+        self.must(1, "setsid -f pvesm health frozen > /dev/null 2>&1 < /dev/null")
+        self.addCleanup(self.must, 1, "rm /etc/libvirt/qemu.conf")
+        wait_until(lambda: "D" in self.must(2, "ps -C nfsd -o stat="), "the inspection waits for its trial file", 60, 0.5)
+        self.fault("path-down", 2, 2)
+        self.addCleanup(self.fault, "path-up", 2, 2)
+        wait_until(lambda: "unresponsive" in self.must(1, "pvesm status --storage frozen"), "it is noticed before the inspection times out", 40, 1)
+
     def test_3_the_server_gets_a_new_address(self):
         self.wait_unmounted()  # the new mount would share its connection
         self.export("moved", 5)
