@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -62,10 +63,13 @@ uint64_t work_now_ms(void)
         return (uint64_t) t.tv_sec * 1000 + (uint64_t) t.tv_nsec / 1000000;
 }
 
-static void child(const Work *w, int fd)
+static void child(const Work *w, int fd, pid_t parent)
 {
         int r;
 
+        (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* nobody else would enforce its timeout */
+        if (getppid() != parent)
+                _exit(1);
         (void) signal(SIGPIPE, SIG_DFL);
         r = w->fn(w->arg, fd);
         /* The result is the last line, so output before a timeout is still usable. */
@@ -75,13 +79,14 @@ static void child(const Work *w, int fd)
 
 static int begin(Work *w, unsigned deadline_ms)
 {
+        pid_t parent = getpid();
         int pipe_fds[2];
 
         if (pipe2(pipe_fds, O_CLOEXEC) < 0)
                 return -errno;
         w->pid = fork();
         if (w->pid == 0)
-                child(w, pipe_fds[1]);
+                child(w, pipe_fds[1], parent);
         (void) close(pipe_fds[1]);
         if (w->pid < 0) {
                 (void) close(pipe_fds[0]);

@@ -105,12 +105,33 @@ static void test_late_children_leave_no_zombies(void **state)
                 free(works[i].out);
 }
 
+static int kill_parent(void *arg, int fd)
+{
+        (void) arg, (void) fd;
+        (void) kill(getppid(), SIGKILL);
+        return poll(NULL, 0, LATE_MS);
+}
+
+static void test_a_child_ends_with_its_parent(void **state)
+{
+        int status, n_killed = 0;
+
+        (void) state;
+        assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
+        if (fork() == 0)
+                _exit(work_run(&(Work) { .fn = kill_parent }, 1, 1, 10 * LATE_MS));
+        while (wait(&status) > 0)
+                n_killed += WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+        assert_int_equal(n_killed, 2);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_one_that_hangs_costs_its_deadline),
                 cmocka_unit_test(test_a_write_that_never_comes_back),
                 cmocka_unit_test(test_late_children_leave_no_zombies),
+                cmocka_unit_test(test_a_child_ends_with_its_parent),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
