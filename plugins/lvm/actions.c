@@ -435,6 +435,22 @@ static int forget(Act *a)
         return r < 0 ? r : lvm_deactivate(a->l, vol.name, a->err);
 }
 
+/* {"inode"}: a number that stays when the LV is renamed; 0 if there is no such LV. */
+static int identify_volume(Act *a)
+{
+        int r = vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err);
+        const VgLv *lv = vg_find(&a->l->state, arg(a, "volume") ?: "");
+        uint64_t hash = 0;
+
+        if (r < 0)
+                return r;
+        for (const char *p = lv ? lv->uuid : ""; *p; p++)
+                hash = hash * 131 + (unsigned char) *p;
+        a->answer = json_object_new_object();
+        return json_add_uint(a->answer, "inode", hash & INT64_MAX) < 0 ? error_set(a->err, -ENOMEM, "out of memory")
+                                                                       : 0;
+}
+
 static int list_thin(Act *a)
 {
         return grow_list(a->l, &a->answer, a->err);
@@ -644,6 +660,7 @@ static const struct {
         { "dlm-unused", dlm_unused },
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
+        { "inode", identify_volume },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
         { "protect-layers", protect_layers },
@@ -678,6 +695,7 @@ const struct storaged_action lvm_actions[] = {
         { "dlm-unused", "Check that DLM locks no volume group or file system on this node.", READ, p_none },
         { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
+        { "inode", "Show a number that identifies a volume under any name.", STORAGE | READ, p_volume },
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },

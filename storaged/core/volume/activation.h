@@ -20,5 +20,5 @@ int activation_leave(Job *j, VolumeJob *v, struct storaged_error *err);
 int handover_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error *err);
 /* takeover.c: takes the lease from holders that are gone, and activates the volume exclusively. */
 int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err);
-/* same-file.c: before a loose file gets a lease. Sets v->inode. -EBUSY: another node holds it under another name. */
+/* same-file.c: before a lease or a change. Sets v->inode. -EBUSY: another node holds it under another name. */
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err);

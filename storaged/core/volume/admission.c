@@ -178,6 +178,8 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
 
         (void) ret;
         assert(v->lock && v->records);
+        if (r >= 0 && !volid_is_loose(v->volid)) /* a file's other name keeps its data */
+                r = job_same_file_check(j, v, err);
         if (r >= 0 && !volume_op_has(v->op, OP_DRY_RUN))
                 r = volume_job_void_holds(j, v, err);
         if (r >= 0 && volume_op_has(v->op, OP_MERGES))

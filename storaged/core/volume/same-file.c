@@ -1,14 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A lease goes by name, but people rename and link the disk files that they have named themselves. */
+/* A lease goes by name, but people rename and link the files and LVs that they have named themselves. */
 #include "core/volume/activation.h"
 
 #include <errno.h>
 
 #include "cluster/file-cache.h"
+#include "core/storage/action.h"
 #include "wire/json-build.h"
+
+/* The type of a storage whose disks are no files, but have such a number; else NULL. */
+static const char *get_numbering_type(const VolumeJob *v)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+
+        return s && s->type && type_find_action(s->type, "inode") ? s->type->name : NULL;
+}
 
 static int read_inode(Job *j, VolumeJob *v, const char *volname, json_object **ret, struct storaged_error *err)
 {
+        const struct storaged_pair volume = { "volume", volname };
+        const ActionCall action = {
+                get_numbering_type(v), "inode", v->storage, &volume, 1, .timeout_usec = v->op->timeout_s * USEC_PER_SEC
+        };
+
+        if (action.type)
+                return job_act_here(j, &action, ret, err);
         return activation_call(j, v, v->op, "inode", TEXTS("volume", volname), ret, err);
 }
 
@@ -25,25 +41,52 @@ static int list_leases(Core *c, void *listing, struct storaged_error *err)
         return lease_list(&c->paths, l->storage, false, l->leases, err);
 }
 
+/* 1 or 0. It reads only their names, because each start of an ordinary volume asks. */
+static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        struct storaged_volname parsed;
+
+        if (lease_path(&c->paths, storage, "", false, &dir) < 0)
+                return error_oom(err);
+        *strrchr(dir, '/') = '\0';
+        (void) file_cache_list(dir, &names); /* it is missing before the first lease */
+        VEC_EACH (name, &names)
+                if (**name != '.' && !strstr(*name, "%2F") &&
+                    volname_parse(STORAGED_NAMING_LVM, *name, &parsed, NULL) < 0)
+                        return 1;
+        return 0;
+}
+
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 {
+        const bool is_hand_named = volid_is_loose(v->volid) || (v->is_lease_only && get_numbering_type(v));
+        const bool is_first = !lease_is_held(&v->records->lease) && v->access.intent != TO_TAKE_OVER;
         AUTO(record_list_deinit) RecordList leases = { 0 };
         AUTO_JSON *ours = NULL;
-        int r;
+        uint64_t inode;
+        int r = 0;
 
-        if (!volid_is_loose(v->volid) || v->records->is_local)
+        if (v->records->is_local)
                 return 0;
+        if (!is_hand_named && is_first && get_numbering_type(v)) /* lvrename may have given it its ordinary name */
+                r = job_aside(j, has_hand_named_leases, v->storage, err);
+        if (!is_hand_named && r <= 0)
+                return r;
         r = read_inode(j, v, v->volname, &ours, err);
-        v->inode = json_get_uint(ours, "inode", 0);
-        if (r < 0 || v->inode == 0 || lease_is_held(&v->records->lease) || v->access.intent == TO_TAKE_OVER)
+        inode = json_get_uint(ours, "inode", 0);
+        v->inode = is_hand_named ? inode : 0;
+        if (r < 0 || inode == 0 || !is_first)
                 return r;
         r = job_aside(j, list_leases, &(Listing) { v->storage, &leases }, err);
         VEC_EACH (e, &leases) {
                 const char *volid = json_get_string(e->data, "volume"), *node = json_get_string(e->data, "node");
                 AUTO_JSON *theirs = NULL;
 
-                if (r < 0 || json_get_uint(e->data, "inode", 0) != v->inode || record_is_temporary(e) || !node ||
-                    !volid_is_loose(volid) || str_eq(volid, v->volid) || str_eq(node, v->core->node))
+                if (r < 0 || json_get_uint(e->data, "inode", 0) != inode || record_is_temporary(e) || !node || !volid ||
+                    !strchr(volid, ':') || str_eq(volid, v->volid) || str_eq(node, v->core->node))
                         continue;
                 r = read_inode(j, v, strchr(volid, ':') + 1, &theirs, err);
                 /* A subvolume or a nested mount has numbers of its own. */

@@ -79,7 +79,7 @@ struct VolumeJob {
         bool is_patient;        /* it waits through a stall of its storage */
         bool is_disk;           /* guests write to it */
         bool is_lease_only;     /* it has only a lease: volname_parse_leased() */
-        uint64_t inode;         /* of a loose file: same-file.c */
+        uint64_t inode;         /* of a loose file or a hand-named LV: same-file.c */
         bool may_yield;         /* the storage's lock: volume-yield.c */
         sd_event_source *yield; /* while the worker has the call */
         VolumeAccess access;

@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A shared volume group without a lock manager, and what other nodes and LVM's own commands leave behind."""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labthin import MIB, PATIENCE, ThinCase
+from labkit import cluster, libvirt, san
+from laboracle import Oracle, finds
+
+
+class Others(ThinCase):
+    KIND = "lo"
+    UP = ("--nodes", "3", "--luns", "2", "--size", "2048", "--lock", "none", "--cluster", "--storaged")
+
+    @contextlib.contextmanager
+    def opened(self, n, lv):
+        self.run_on(n, f"exec 3< /dev/ibm/{lv}; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/opener")
+        try:
+            yield
+        finally:
+            self.run_on(n, "pkill -F /run/opener; pidwait -F /run/opener || true")
+
+    def test_a_renamed_lv_gets_no_second_writer(self):
+        self.run_on(1, "lvcreate -qy -n wiki -L 8M ibm; lvcreate -qy -an -Zn -n mail -L 8M ibm; pvesm activate ibm:wiki")
+        self.run_on(2, "lvrename ibm wiki blog; pvesm activate ibm:mail")
+        self.refused(2, "pvesm activate ibm:blog", "node 'n1' under the name 'ibm:wiki'")
+        self.run_on(2, "lvrename ibm blog vm-200-disk-0")
+        for verb in "activate", "free":
+            self.refused(2, f"pvesm {verb} ibm:vm-200-disk-0", "node 'n1' under the name 'ibm:wiki'")
+        self.run_on(1, "pvesm deactivate ibm:wiki")
+        self.run_on(2, "pvesm activate ibm:vm-200-disk-0; pvesm deactivate ibm:mail")
+
+    def snapshot_on_node_2(self, vmid):
+        volume, lv = self.alloc(1, vmid, "1G"), f"snap_vm-{vmid}-disk-0_daily.qcow2"
+        self.run_on(1, f"pvesm snapshot add {volume} daily")
+        self.run_on(2, f"pvesm activate {volume} --snapname daily")
+        return volume, lv
+
+    def boot_and_settle(self):
+        self.fault("boot", 3)
+        wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)
+
+
+if __name__ == "__main__":
+    main()
