@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/blockdev.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/store.h"
 
@@ -160,6 +161,16 @@ static bool needs_refresh(const Lvm *l, const VgLv *lv, const DmDevice *d)
         return d->n_open == 0 && (!lv->is_loaded || d->is_suspended || !vg_is_beneath(&l->state, d));
 }
 
+/* LVM reuses the device of a snapshot that has become the volume on another node, with its read-only flag. */
+static void clear_read_only(const Lvm *l, const char *name)
+{
+        char path[PATH_MAX];
+
+        if (str_skip(name, "vm-") && str_ends_with(name, ".qcow2") &&
+            lvm_device_path(l, name, path, sizeof(path), NULL) == 0)
+                (void) blockdev_set_read_only(path, false); /* else QEMU reports it */
+}
+
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
@@ -192,6 +203,8 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
                         return r;
         }
         r = dm_lookup(l->vg, name, &after, err);
+        if (r == 0 && !before.exists && after.is_read_only)
+                clear_read_only(l, name);
         if (r == 0 && !after.exists)
                 return error_set(err, -EIO, "volume %s:%s: LVM says it is active, but the kernel has no device for it",
                                  l->storage, name);

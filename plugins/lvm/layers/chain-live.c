@@ -310,7 +310,7 @@ static int rename_snapshot(Lvm *l, STORAGED_VOL, const char *lv, const struct st
 {
         Tagged t = { .prefix = RENAMED_TAG };
         char to[LVM_NAME_MAX];
-        int r = lvm_snapshot_name(vol, spec->target, to, err);
+        int r = lvm_snapshot_name(vol, spec->target, to, err) ?: lvm_forget(l, to, err);
 
         (void) snprintf(t.lv, sizeof(t.lv), "%s", lv);
         (void) snprintf(t.value, sizeof(t.value), "%s", spec->image);

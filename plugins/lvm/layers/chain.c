@@ -226,7 +226,8 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool i
         if (all->has_inner && layer_is_thin(l, vol->name))
                 return links_refuse_inner(l, vol->name, err);
         (void) snprintf(fresh, sizeof(fresh), NEW_PREFIX "%.100s", vol->name);
-        r = clear_way(l, vol, fresh, err) ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        r = lvm_forget(l, lv, err) ?: clear_way(l, vol, fresh, err);
+        r = r ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
                 r = prepare_overlay(l, vol, fresh, lv, is_live, err);
         lvm_let_go(l, vol->name, hold);

@@ -89,6 +89,39 @@ static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_obje
         return r < 0 && ret->n == 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
+static bool frees_snapshots(const VolumeJob *v)
+{
+        return str_ends_with(v->volname, ".qcow2") && !is_temporary(v) &&
+               (volume_op_has(v->op, OP_MERGES) || v->op == &volume_ops[VOLUME_FREE] ||
+                v->op == &volume_ops[VOLUME_CHECK_DELETE_SNAPSHOT]);
+}
+
+/* The reader of a snapshot has no lease. It would go on with the data of the merge, or of the extents' next owner. */
+static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        const char *name = volname_canonical(v->volname);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        char vg[128], prefix[160];
+        int r;
+
+        if (!frees_snapshots(v) || !unleased_can_be_active(v->core, s))
+                return 0;
+        for (size_t i = 0; i < asked->n; i++)
+                if (asked->items[i].err.code == 0 && strlist_adds(&nodes, asked->items[i].node) < 0)
+                        return error_oom(err);
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
+        (void) snprintf(prefix, sizeof(prefix), "snap_%.*s_", (int) (strlen(name) - strlen(".qcow2")), name);
+        r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
+        for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
+                JSON_EACH (row, json_get(one->data, "active"))
+                        if (str_skip(json_get_string(row, "lv") ?: "", prefix) && json_get_uint(row, "open", 0) > 0)
+                                return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first",
+                                                 v->storage, json_get_string(row, "lv"), one->node, "a reader");
+        return r;
+}
+
 typedef struct ConfigSearch {
         const char *node, *volname;
 } ConfigSearch;
@@ -217,7 +250,7 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
                         r = error_set(err, -EBUSY,
                                       "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
                                       v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
-        return r;
+        return r < 0 ? r : check_no_readers(j, v, &answers, err);
 }
 
 /* --- when a storage is added */

@@ -40,6 +40,25 @@ class Others(ThinCase):
         self.run_on(2, f"pvesm activate {volume} --snapname daily")
         return volume, lv
 
+    def test_a_snapshot_stays_while_another_node_reads_it(self):
+        volume, lv = self.snapshot_on_node_2(201)
+        with self.opened(2, lv):
+            self.refused(1, f"pvesm snapshot remove {volume} daily", "is open on node n2")
+            self.refused(1, f"pvesm free {volume}", "is open on node n2")
+            self.run_on(1, f"pvesm resize {volume} 2G")
+        self.free(1, volume)
+
+    def test_the_device_of_a_merged_snapshot_becomes_a_writable_disk(self):
+        volume, _ = self.snapshot_on_node_2(202)
+        self.run_on(1, f"pvesm snapshot remove {volume} daily")
+        self.run_on(2, f"pvesm activate {volume}; qemu-io -c 'write 0 1M' /dev/ibm/{volume[4:]}")
+
+    def test_the_device_of_a_removed_snapshot_makes_way_for_the_next(self):
+        volume, _ = self.snapshot_on_node_2(203)
+        self.free(1, volume)
+        self.assertEqual(self.alloc(1, 203, "1G"), volume)
+        self.run_on(2, f"pvesm activate {volume}; pvesm snapshot add {volume} daily")
+
     def boot_and_settle(self):
         self.fault("boot", 3)
         wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)
