@@ -25,6 +25,7 @@
 #include "core/storage/action.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/definition.h"
+#include "core/storage/group.h"
 #include "core/volume/managed.h"
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
@@ -508,13 +509,43 @@ static int extend(Job *j, Vg *v, struct storaged_error *err)
         return r < 0 ? r : extend_fencing(j, v, err);
 }
 
+static bool is_open_on_lun(json_object *volume, const char *wwid)
+{
+        JSON_EACH (lun, json_get(volume, "luns"))
+                if (wwid_is_same(json_object_get_string(lun) ?: "", wwid))
+                        return json_get_uint(volume, "open", 0) > 0;
+        return false;
+}
+
+/* pvmove changes only the devices of its own node. LVM sees those. */
+static int check_lun_is_left(Job *j, Vg *v, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_group_ask_active(j, v->name, (const char *const *) v->nodes.items + 1, &answers, err);
+
+        for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++) {
+                const Member *member = membership_find(v->core->members, one->node);
+
+                if (one->err.code < 0 && one->err.code != -ENOENT && member && member->is_online) /* ENOENT: no LVM */
+                        return error_set(err, -EAGAIN, "node %s can't tell which volumes of \"%s\" are active: %.700s",
+                                         one->node, v->name, one->err.text);
+                JSON_EACH (volume, json_get(one->data, "active"))
+                        if (is_open_on_lun(volume, v->wwid))
+                                return error_set(err, -EBUSY,
+                                                 "node %s uses volume %s on LUN %s; if pvmove has moved it on another "
+                                                 "node, back its guest up before you stop it",
+                                                 one->node, json_get_string(volume, "lv"), v->wwid);
+        }
+        return r;
+}
+
 static int reduce(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(vg_unlock) VgLocks locks = { 0 };
         int r = check_bases(v, err);
 
         if (r >= 0)
-                r = find_device(j, v, err);
+                r = find_device(j, v, err) ?: check_lun_is_left(j, v, err);
         if (r >= 0)
                 r = job_lock_vg(j, v->name, &locks, err);
         return r < 0 ? r : change(j, v, 0, "vg-reduce", NULL, NULL, err);

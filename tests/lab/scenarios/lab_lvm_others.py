@@ -59,6 +59,15 @@ class Others(ThinCase):
         self.assertEqual(self.alloc(1, 203, "1G"), volume)
         self.run_on(2, f"pvesm activate {volume}; pvesm snapshot add {volume} daily")
 
+    def test_a_lun_stays_under_a_guest_that_pvmove_has_missed(self):
+        self.on_lun(1, (1, 2, 3), f"pvesm vg extend {san.wwid(2)} --vgname ibm")
+        self.run_on(1, f"lvcreate -qy -an -Zn -n vm-204-disk-0 -L 8M ibm {san.device(2)}")
+        self.run_on(3, "pvesm activate ibm:vm-204-disk-0")
+        with self.opened(3, "vm-204-disk-0"):
+            self.run_on(1, f"pvmove -i1 {san.device(2)}")
+            self.refused(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm", "n3", "vm-204-disk-0")
+        self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
+
     def boot_and_settle(self):
         self.fault("boot", 3)
         wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)

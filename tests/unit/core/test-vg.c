@@ -87,7 +87,7 @@ static const struct {
                   N1("lock-start device=/dev/n1 host-id=1 vgname=vg1")
                           N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") },
         { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) },
-        { VG_REDUCE, "vg1", N1("luns") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) },
+        { VG_REDUCE, "vg1", N1("luns") N2("vg-active vgname=vg1") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) },
         { VG_DESTROY, "vg2", BOTH("vg-info vgname=vg2") N2("lock-stop vgname=vg2") N1("vg-destroy vgname=vg2") },
         { VG_CONVERT, "vg1",
           BOTH("lock-check locking=sanlock") BOTH("vg-info vgname=vg1" LOCKED)
