@@ -194,8 +194,8 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
         if (c->is_mapped)
                 (void) fputs(" scan=[\"" MAPPER "\"]", f);
         (void) fprintf(f,
-                       " } backup { %sarchive=0 } report { time_format=\"%%s\" } activation { monitoring=0 } "
-                       "global { use_lvmlockd=%d }",
+                       " } backup { %sarchive=0 } report { time_format=\"%%s\" list_item_separator=\",\" } "
+                       "activation { monitoring=0 } global { use_lvmlockd=%d }",
                        is_change ? "" : "backup=0 ", !c->is_unlocked && access(LOCKD_SOCKET, F_OK) == 0);
         if (c->host_id)
                 (void) fprintf(f, " local { host_id=%u }", c->host_id);

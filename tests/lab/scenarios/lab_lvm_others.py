@@ -68,6 +68,12 @@ class Others(ThinCase):
             self.refused(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm", "n3", "vm-204-disk-0")
         self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
 
+    def test_tags_are_read_with_any_separator_in_lvm_conf(self):
+        self.addCleanup(self.run_on, 1, "sed -i /list_item_separator/d /etc/lvm/lvmlocal.conf")
+        self.run_on(1, """echo 'report { list_item_separator=";" }' >> /etc/lvm/lvmlocal.conf""")
+        self.alloc(1, 205, "1G")
+        self.assertIn(f" {1024 * MIB} ", self.run_on(1, "pvesm list ibm --vmid 205"))
+
     def boot_and_settle(self):
         self.fault("boot", 3)
         wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)
