@@ -14,6 +14,7 @@
 #include "core/job/task.h"
 #include "core/monitor/monitor.h"
 #include "core/nodes/stream.h"
+#include "core/thin/thin.h"
 #include "wire/json.h"
 
 #define RECHECK_USEC (250 * USEC_PER_MSEC) /* a silent connection stops counting without an event */
@@ -21,7 +22,7 @@
 static unsigned count_requests(const Core *core, const ApiServer *server, uint64_t begun_usec)
 {
         return api_server_count_requests(server, begun_usec) + streams_count(core->streams) +
-               core->monitor->alarms->is_sending;
+               core->monitor->alarms->is_sending + thin_count_changes(core);
 }
 
 /* Waits for the work that began at or before begun_usec. */

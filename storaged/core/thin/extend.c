@@ -14,12 +14,17 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/guest/agent.h"
+#include "core/guest/inventory.h"
+#include "core/thin/thin.h"
+#include "core/thin/watch.h"
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
 #include "core/storage/action.h"
 #include "core/storage/storage.h"
 #include "base/clock.h"
 #include "core/volume/state.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 #define ACTION_GROW "thin-grow"
@@ -68,6 +73,11 @@ static enum job_stop kill_at_end(void *data, bool is_end)
         return JOB_STOP_OVER;
 }
 
+unsigned thin_count_changes(const Core *c)
+{
+        return c->thin ? c->thin->n_changes : 0;
+}
+
 int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
                  struct storaged_error *err)
 {
@@ -80,13 +90,15 @@ int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *
                                .done = job_call_on_body,
                                .ask = on_ask };
         int r = json_add_string(args, "action", a->action);
+        Core *c = job_get_core(j);
+        const bool is_counted = c->thin && (lock || str_eq(a->action, ACTION_GROW));
         JobCall *wait;
 
         for (const struct storaged_pair *p = a->args; r >= 0 && p->key; p++)
                 r = json_add_string(params, p->key, p->value);
         if (r < 0)
                 return error_oom(err);
-        if ((!*call->worker || !worker_is_idle(*call->worker)) && start_worker(job_get_core(j), call, err) < 0)
+        if ((!*call->worker || !worker_is_idle(*call->worker)) && start_worker(c, call, err) < 0)
                 return err->code;
         request.userdata = wait = job_call_new(j, err, "running '%s' on storage '%s'", a->action, call->storage);
         if (!wait)
@@ -94,7 +106,12 @@ int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *
         wait->place = lock;
         if (worker_call(*call->worker, &request, err) < 0)
                 job_call_done(wait, NULL, err);
-        return job_call_wait(wait, kill_at_end, call->worker, ret, err);
+        if (is_counted)
+                c->thin->n_changes++;
+        r = job_call_wait(wait, kill_at_end, call->worker, ret, err);
+        if (is_counted && c->thin)
+                c->thin->n_changes--;
+        return r;
 }
 
 int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err)
@@ -140,6 +157,31 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
         return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
 }
 
+/*
+ * Whether the guest can no longer arrive at the target's present device. A dead target never leaves the lease, and
+ * nobody aborts the ticket of a failed `virsh migrate`. A ticket may also expire under a migration that still runs.
+ */
+static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords *v)
+{
+        const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = volid };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *domain = NULL, *answer = NULL;
+        const char *status;
+        const Guest *g;
+
+        if (job_inventory_here(j, &query, &guests, &ignored) < 0 || !(g = inventory_find_user(&guests, volid, NULL)))
+                return false;
+        if (!g->qmp && (domain = TEXTS("name", g->name))) /* libvirt keeps the monitor to itself */
+                return job_agent(j, AGENT_LIBVIRT, "migrate-look", NULL, domain, &answer, &ignored) >= 0 &&
+                       !json_get_bool(answer, "migrating", true);
+        if (v->ticket.state != TICKET_ABORTING || job_qmp(j, NULL, g, "query-migrate", NULL, &answer, &ignored) < 0)
+                return false;
+        status = json_get_string(answer, "status");
+        /* "completed" is also the migration that has brought it here. */
+        return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
+}
+
 static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
 {
         const ThinCall *call = e->call;
@@ -159,6 +201,8 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
         if (volume_get_place(v, here) == HELD_LEAVING)
                 r = extend_on(j, e, volume_get_target(v), err);
+        if (r < 0 && has_migration_failed(j, volid, v))
+                r = 0;
         if (r >= 0)
                 (void) fault_point("thin.target-extended");
         r = r ?: extend_on(j, e, here, err);

@@ -9,3 +9,5 @@ void thin_end_watch(Core *c);
 
 struct Problems;
 void problems_of_thin_disks(struct Problems *list);
+/* A worker that is killed in one leaves its group marked for all nodes, and maybe the guest's device suspended. */
+unsigned thin_count_changes(const Core *c);

@@ -87,6 +87,7 @@ typedef struct ThinWatch {
         VEC(ThinDisk) disks; /* sorted by device */
         ThinLane lanes[AGENT_MAX][THIN_LANES], listeners[AGENT_MAX];
         uint64_t counted_usec, busy_usec, searched_usec;
+        unsigned n_changes; /* that workers are making */
 } ThinWatch;
 
 /* --- watch.c */

@@ -74,9 +74,50 @@ class Others(ThinCase):
         self.alloc(1, 205, "1G")
         self.assertIn(f" {1024 * MIB} ", self.run_on(1, "pvesm list ibm --vmid 205"))
 
+    def test_a_disk_grows_after_the_target_of_its_migration_has_died(self):
+        guest = self.filler(206, 64, burst=8)
+        guest.start(1, "-S")
+        self.run_on(1, f"pvesm migrate prepare {guest.volume} --target n3")
+        self.run_on(3, f"pvesm activate {guest.volume}")
+        self.fault("power-cut", 3)
+        self.addCleanup(self.boot_and_settle)
+        cluster.wait_quorum(self.lab, 1, True, (1, 2))
+        guest.qmp("cont")
+        guest.wait_state("io-error")
+        self.assertEqual(self.device_size(1, guest.volume), 32 * MIB)
+        self.run_on(1, f"pvesm migrate abort {guest.volume}")
+        guest.finish()
+
+    def test_storaged_finishes_an_extension_before_it_stops(self):
+        marks = "ls /etc/pve/priv/storaged/vg-writers"
+        cluster.restart_storaged(self.lab, 1, f"--stop-timeout {PATIENCE}")  # its unit has that option
+        guest = self.filler(209, 64, burst=8)
+        guest.start(1, "-S")
+        self.run_on(1, "exec 3>> /run/lock/lvm/V_ibm; flock -s 3; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/locker")
+        guest.qmp("cont")
+        wait_until(lambda: self.run_on(2, marks), "lvextend waits for its lock", PATIENCE, 1)
+        self.run_on(1, ": > /run/storaged.log; pkill -F /run/storaged.pid; until grep -q stopping /run/storaged.log; do sleep 0.2; done;"
+                       "pkill -F /run/locker; pidwait -F /run/storaged.pid || true")
+        left = self.run_on(2, marks)
+        cluster.start_storaged(self.lab, 1)
+        self.assertEqual(left, "")
+        guest.finish()
+
     def boot_and_settle(self):
         self.fault("boot", 3)
         wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)
+
+    def test_under_libvirt_it_grows_although_nobody_aborts_the_ticket(self):
+        libvirt.up(self.lab)
+        guest = self.filler(207, 64, burst=8)
+        self.run_on(1, f"virsh -q create --paused {guest.domain()}; pvesm migrate prepare {guest.volume} --target n3")
+        self.run_on(3, f"pvesm activate {guest.volume}; lvchange -an {guest.disk}")  # as after a reboot
+        self.run_on(1, f"virsh resume {guest.name}")
+        guest.wait_done()
+        self.run_on(1, f"pvesm migrate abort {guest.volume}")
+        wait_until(lambda: not self.run_on(1, "ls /etc/pve/priv/storaged/tickets"), "the migration has ended", PATIENCE, 1)
+        self.run_on(1, f"virsh destroy {guest.name}; pvesm activate {guest.volume}")
+        self.assertEqual(guest.numbers(1), guest.last)
 
 
 if __name__ == "__main__":

@@ -163,7 +163,7 @@ static int add_job(virDomain *domain, json_object *o, struct storaged_error *err
         (void) virTypedParamsGetULLong(stats, n, VIR_DOMAIN_JOB_DATA_REMAINING, &remaining);
         virTypedParamsFree(stats, n);
         if (type == VIR_DOMAIN_JOB_NONE || operation != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
-                return 0;
+                return json_add_bool01(o, "migrating", false);
         return json_add_bool01(o, "migrating", true)
                        ?: json_add_uint(o, "total", total) ?: json_add_uint(o, "remaining", remaining);
 }
