@@ -30,6 +30,7 @@
 #define DROP_IN "storaged.conf"
 #define DROP_IN_OVERRIDES "storaged-overrides.conf"
 #define DROP_IN_RECHECK "storaged-recheck.conf"
+#define DROP_IN_KEYS "storaged-keys.conf"
 #define RECONFIGURE_MS 30000
 #define FILE_MAX (1u << 20)
 #define TOOL_DEADLINE_MS 15000
@@ -157,7 +158,8 @@ static int is_hand_file(const struct dirent *e)
         size_t n = strlen(e->d_name);
 
         return n > 5 && strcmp(e->d_name + n - 5, ".conf") == 0 && strcmp(e->d_name, DROP_IN) != 0 &&
-               strcmp(e->d_name, DROP_IN_OVERRIDES) != 0 && strcmp(e->d_name, DROP_IN_RECHECK) != 0;
+               strcmp(e->d_name, DROP_IN_OVERRIDES) != 0 && strcmp(e->d_name, DROP_IN_RECHECK) != 0 &&
+               strcmp(e->d_name, DROP_IN_KEYS) != 0;
 }
 
 /* Reads the files in multipathd's order; later settings win. */
@@ -596,30 +598,51 @@ static void apply_deinit(Apply *p)
         free(p->overrides);
 }
 
+/* Sets one default in a drop-in of its own, unless the node's administrator has set it. */
+static int add_default(Act *a, const char *drop_in, const char *key, const char *value)
+{
+        AUTO_JSON *ignored = json_object_new_array();
+        AUTO(apply_deinit) Apply p = { .act = a, .differences = ignored };
+        char dir[PATH_MAX], path[PATH_MAX], text[256];
+        int r;
+
+        read_hand(&p);
+        file_path(a, drop_in, path);
+        if (keeps_default(&p, key) || access(path, F_OK) == 0)
+                return 0;
+        make_directory(a, dir);
+        (void) snprintf(text, sizeof(text),
+                        "# Made by storaged for the LUNs of its volume groups.\ndefaults {\n        %s \"%s\"\n}\n",
+                        key, value);
+        r = text_write(path, text);
+        if (r < 0)
+                return error_set(a->err, r, "can't write %s: %s", path, strerror(-r));
+        json_add_int(a->reply, "changed", 1);
+        return a->host->root[0] ? 0 : daemon_tell("reconfigure", RECONFIGURE_MS, a->err) ?: daemon_settle(RECONFIGURE_MS, a->err);
+}
+
 /*
  * Without recheck_wwid, a path that comes back gets the writes although its LUN number now belongs to another LUN. It
  * can't be set for one LUN. The drop-in of multipath.cfg has it, too.
  */
 int act_enable_recheck(Act *a)
 {
-        AUTO_JSON *ignored = json_object_new_array();
-        AUTO(apply_deinit) Apply p = { .act = a, .differences = ignored };
-        char dir[PATH_MAX], path[PATH_MAX], other[PATH_MAX];
-        int r;
+        char other[PATH_MAX];
 
-        read_hand(&p);
         file_path(a, "/etc/multipath/conf.d/" DROP_IN, other);
-        file_path(a, "/etc/multipath/conf.d/" DROP_IN_RECHECK, path);
-        if (keeps_default(&p, "recheck_wwid") || access(other, F_OK) == 0 || access(path, F_OK) == 0)
-                return 0;
-        make_directory(a, dir);
-        r = text_write(
-                path,
-                "# Made by storaged for the LUNs of its volume groups.\ndefaults {\n        recheck_wwid \"yes\"\n}\n");
-        if (r < 0)
-                return error_set(a->err, r, "can't write %s: %s", path, strerror(-r));
-        json_add_int(a->reply, "changed", 1);
-        return a->host->root[0] ? 0 : daemon_tell("reconfigure", RECONFIGURE_MS, a->err) ?: daemon_settle(RECONFIGURE_MS, a->err);
+        return access(other, F_OK) == 0
+                       ? 0
+                       : add_default(a, "/etc/multipath/conf.d/" DROP_IN_RECHECK, "recheck_wwid", "yes");
+}
+
+/* It affects only the LUNs whose keys multipathd is told. */
+int act_enable_keys(Act *a)
+{
+        char pid[PATH_MAX];
+
+        file_path(a, "/run/multipathd.pid", pid);
+        return access(pid, F_OK) < 0 ? 0
+                                     : add_default(a, "/etc/multipath/conf.d/" DROP_IN_KEYS, "reservation_key", "file");
 }
 
 /* Checks only the syntax of both files, not the node. */

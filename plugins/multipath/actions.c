@@ -131,6 +131,9 @@ const struct storaged_action multipath_actions[] = {
         { .name = "config-recheck",
           .summary = "Make multipathd check the identity of each path that comes back",
           .params = no_params },
+        { .name = "config-keys",
+          .summary = "Let multipathd register this node's reservation key on new paths",
+          .params = no_params },
         { .name = "config-apply",
           .summary = "Apply the cluster's multipath configuration to this node",
           .params = apply_params },
@@ -154,6 +157,7 @@ static const struct {
         { "config-apply", act_apply },
         { "config-check", act_check_config },
         { "config-recheck", act_enable_recheck },
+        { "config-keys", act_enable_keys },
         { "doctor", act_doctor },
         { "disks", act_disks },
 };

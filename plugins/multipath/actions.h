@@ -93,6 +93,7 @@ bool act_is_held(const Act *a, const char *wwid);
 /* --- act-apply.c */
 int act_apply(Act *a);
 int act_enable_recheck(Act *a);
+int act_enable_keys(Act *a);
 int act_check_config(Act *a);
 
 /* --- act-doctor.c */

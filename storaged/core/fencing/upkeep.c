@@ -23,6 +23,7 @@
 #include "core/fencing/watchdog.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "core/storage/action.h"
 #include "host/uevents.h"
 #include "wire/protocol/guard-protocol.h"
 #include "wire/json-rows.h"
@@ -47,6 +48,7 @@ typedef struct Fencing {
         bool is_guard_armed;
         bool is_watchdog_busy; /* another program has it */
         bool is_recorded;      /* the cluster has this node's present record */
+        bool has_enabled_keys; /* in multipathd */
         json_object *fenced;   /* as it was read last */
         json_object *dropped;  /* its entries that this node made without a majority, and that have vanished; or NULL */
         char key[ROSTER_KEY_SIZE];
@@ -133,6 +135,21 @@ static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *
         return act(j, f, storage, "fence-register", true, err);
 }
 
+/*
+ * On a reserved LUN, writes over a new path fail until it has the key. Only multipathd can register it before it uses
+ * the path. It learns the key from the next registration.
+ */
+static void enable_keys(Job *j, Fencing *f)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_act_here(j, &(ActionCall) { LUN_PLUGIN, "config-keys" }, NULL, &why);
+
+        if (r < 0)
+                log_warning("set `reservation_key file` in multipath.conf: %s", why.text);
+        f->has_enabled_keys = true;
+        duty_want(f->core, &keys_duty, 0);
+}
+
 static int keep_keys(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
@@ -158,6 +175,8 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
                 if (keep_key(j, f, &roster, storages.items[i], &why) < 0)
                         r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
         }
+        if (r != -ECANCELED && storages.n > 0 && has_fences(f) && !f->has_enabled_keys)
+                enable_keys(j, f);
         return r;
 }
 

@@ -119,6 +119,20 @@ class Others(ThinCase):
         self.run_on(1, f"virsh destroy {guest.name}; pvesm activate {guest.volume}")
         self.assertEqual(guest.numbers(1), guest.last)
 
+    def test_while_a_node_is_fenced_new_paths_fail_no_write(self):
+        """It runs last."""
+        self.run_on(1, "pvesm alloc ibm 208 '' 8M --format raw; pvesm activate ibm:vm-208-disk-0; pvesm fence n3 --yes")
+        self.fault("power-cut", 3)
+        wait_until(lambda: "0x1" in self.on(1, f"multipathd getprkey map {san.wwid(1)}")[1], "multipathd has the key", PATIENCE, 1)
+        writer = Oracle(self.lab, "paths", "/dev/ibm/vm-208-disk-0", blocks=64, pause=20).write(1)
+        self.fault("path-down", 1, 2)
+        san.wait_paths(self.lab, 1, 2)
+        self.fault("path-up", 1, 2)
+        san.wait_paths(self.lab, 1, 4)
+        self.run_on(1, "iscsiadm -m node -p 10.77.3.201 -u; udevadm settle; iscsiadm -m node -p 10.77.3.201 -l")
+        san.wait_paths(self.lab, 1, 4)
+        self.assertEqual(finds(writer.end()), {})
+
 
 if __name__ == "__main__":
     main()
