@@ -145,6 +145,8 @@ const struct storaged_action rbd_actions[] = {
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         { "volume-settings", "List the settings of an image that a copy would lack",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ, volume_params },
+        { "inode", "Show a number that identifies an image under any name",
+          STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ, volume_params },
         { "purge", "Delete the data of this volume and of others that this node has removed",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         { "finish-rollback", "Finish an interrupted rollback, unless the image was written since",
@@ -237,6 +239,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
                 return rbdstore_fencing_act(self, &(FencingCall) { host, action, args, fn, userdata }, err);
         if (self && strcmp(action, "volume-settings") == 0)
                 return rbdstore_settings(self, args, fn, userdata, err);
+        if (self && strcmp(action, "inode") == 0)
+                return rbdstore_inode(self, args, fn, userdata, err);
         if (self && strcmp(action, "flatten") == 0)
                 return rbdstore_flatten(self, args, fn, userdata, err);
         if (self && strcmp(action, "purge") == 0)

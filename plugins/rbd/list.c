@@ -141,3 +141,20 @@ int rbdstore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdat
                 r = headers_read_parents(s, &h, err);
         return r < 0 ? r : give_rows(&l, &h);
 }
+
+int rbdstore_inode(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata, STORAGED_ERR)
+{
+        const char *name = basename(storaged_config_get(args, "volume"));
+        char id[IMAGE_ID_MAX] = "", answer[48];
+        int r;
+
+        STORE_WATCH(s, "read volume '%s'", name);
+        r = store_open(s, err);
+        if (r < 0)
+                return r;
+        r = image_id(s, name, id);
+        if (r < 0 && r != -ENOENT)
+                return image_fail(s, r, "read", name, err);
+        (void) snprintf(answer, sizeof(answer), "{\"inode\":%llu}", strtoull(id, NULL, 16) & INT64_MAX);
+        return fn(userdata, answer, strlen(answer));
+}

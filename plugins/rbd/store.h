@@ -91,6 +91,8 @@ int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_
 int rbdstore_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
                   STORAGED_ERR);
 int rbdstore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, STORAGED_ERR);
+/* The action `inode`: the image's id as a number, or 0 if there is no such image. */
+int rbdstore_inode(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata, STORAGED_ERR);
 /* volume.c */
 int rbdstore_alloc(void *self, const struct storaged_alloc_spec *spec, char ret_volname[static STORAGED_VOLNAME_MAX],
                    STORAGED_ERR);

@@ -96,6 +96,15 @@ class Nodes(CephNodes):
         self.activate(self.n1)
         self.assertIn("n1", self.fails_to_activate(self.n2), "the lease")
 
+    def test_a_renamed_image_gets_no_second_writer(self):
+        self.python("for name in 'web01', 'other': rbd.RBD().create(io(sys.argv[1]), name, 1 << 20)", self.pool)
+        self.n1.pvesm("activate", "kube:web01")
+        self.python("rbd.RBD().rename(io(sys.argv[1]), 'web01', 'shop')", self.pool)
+        self.assertIn("on node 'n1' under the name 'kube:web01'", self.n2.pvesm("activate", "kube:shop", check=False).err)
+        self.n2.pvesm("activate", "kube:other")
+        self.n1.pvesm("deactivate", "kube:web01")
+        self.n2.pvesm("activate", "kube:shop")
+
     def test_a_reader_of_a_snapshot_blocks_no_guest(self):
         self.n1.pvesm("snapshot", "add", self.volid, "nightly")
         reader = Writer(self.on(2), self.n2.pvesm("path", self.volid, "--snapshot", "nightly").out.strip(), "-r")
