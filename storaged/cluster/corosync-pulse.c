@@ -44,6 +44,26 @@ typedef struct Sender {
 
 /* --- in the thread */
 
+/* libqb's table of handles has no lock, so two threads that connect at once can get the same entry. */
+static pthread_mutex_t handles_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static bool open_cpg(Sender *s, cpg_callbacks_t *callbacks)
+{
+        cs_error_t r;
+
+        (void) pthread_mutex_lock(&handles_lock);
+        r = cpg_initialize(&s->cpg, callbacks);
+        (void) pthread_mutex_unlock(&handles_lock);
+        return r == CS_OK;
+}
+
+static void close_cpg(const Sender *s)
+{
+        (void) pthread_mutex_lock(&handles_lock);
+        (void) cpg_finalize(s->cpg);
+        (void) pthread_mutex_unlock(&handles_lock);
+}
+
 /* False if the pulse has been freed. */
 static bool rest(const Sender *s, int ms)
 {
@@ -136,14 +156,14 @@ static bool join(Sender *s)
 
 static void keep_beating(Sender *s)
 {
-        if (cpg_initialize(&s->cpg, &(cpg_callbacks_t) { .cpg_deliver_fn = on_message }) != CS_OK)
+        if (!open_cpg(s, &(cpg_callbacks_t) { .cpg_deliver_fn = on_message }))
                 return;
         if (votequorum_initialize(&s->votequorum, NULL) == CS_OK) {
                 for (bool is_up = join(s); is_up;)
                         is_up = beat_and_rest(s);
                 (void) votequorum_finalize(s->votequorum);
         }
-        (void) cpg_finalize(s->cpg);
+        close_cpg(s);
 }
 
 static void pass_on(cpg_handle_t h, const void *message, size_t len)
@@ -187,11 +207,11 @@ static void keep_relaying(Sender *s)
 {
         AUTO(freep) char *buffer = malloc(PULSE_MESSAGE_MAX);
 
-        if (!buffer || cpg_initialize(&s->cpg, &(cpg_callbacks_t) { on_channel_message, on_channel_members }) != CS_OK)
+        if (!buffer || !open_cpg(s, &(cpg_callbacks_t) { on_channel_message, on_channel_members }))
                 return;
         for (bool is_up = join_group(s, &(struct cpg_name) { sizeof(CHANNEL) - 1, CHANNEL }); is_up;)
                 is_up = relay(s, buffer);
-        (void) cpg_finalize(s->cpg);
+        close_cpg(s);
 }
 
 static void *sender_run(void *userdata)
