@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "core/fencing/roster.h"
+#include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/job/each.h"
 
@@ -42,7 +43,7 @@ static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
                 r = fault_point("fencing.probe")
                             ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
         survey->is_able[i] = r >= 0 || r == -ESHUTDOWN; /* it is reserved, and this node's key is yet to come */
-        if (survey->silent && (r == -ETIMEDOUT || r == -ETIME) && strlist_adds(survey->silent, id) < 0)
+        if (survey->silent && !survey->is_able[i] && !fencing_is_refusal(r) && strlist_adds(survey->silent, id) < 0)
                 return error_oom(err);
         if (!survey->is_able[i])
                 log_debug("storage '%s' can't fence this node: %s", id, why.text);

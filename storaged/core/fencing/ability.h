@@ -5,7 +5,7 @@
 #include "core/job/job.h"
 
 /*
- * Appends those of `storages` that can, in their order, and those that did not answer in time to `ret_silent`, which
+ * Appends those of `storages` that can, in their order, and those that gave no clear answer to `ret_silent`, which
  * may be NULL. Each costs the start of a worker, so ask when a storage has become active or the configuration has
  * changed.
  */

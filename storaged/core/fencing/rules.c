@@ -2,6 +2,7 @@
 /* Each of these asks for positive evidence: what is not known counts against acting. */
 #include "core/fencing/rules.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -148,4 +149,10 @@ size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n)
                         found = i;
         }
         return found;
+}
+
+bool fencing_is_refusal(int code)
+{
+        return code == -EOPNOTSUPP || code == -ENOTBLK || code == -ENOTTY || code == -EINVAL || code == -EOVERFLOW ||
+               code == -EPERM || code == -EACCES || code == -EBUSY;
 }

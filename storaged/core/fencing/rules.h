@@ -82,3 +82,6 @@ typedef struct RescueFacts {
 
 /* The first member that keeps a fenced node from unfencing itself, or `n`. One that is online comes first. */
 size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n);
+
+/* Whether a probe that has failed with this code shows that the storage can't fence. Other failures may pass. */
+bool fencing_is_refusal(int code);

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <errno.h>
 #include <string.h>
 
 #include <storaged/types.h>
@@ -155,10 +156,20 @@ static void node_unfences_itself_only_if_all_others_are_fenced_or_off(void **sta
         assert_int_equal(fencing_find_rescue_obstacle((RescueFacts[]) { silent, alive, fenced }, 3), 1);
 }
 
+static void outage_is_no_refusal_to_fence(void **state)
+{
+        (void) state;
+        for (const int *e = (int[]) { ETIMEDOUT, ENOLINK, ENODEV, EIO, EAGAIN, ECONNREFUSED, ENOMEM, 0 }; *e; e++)
+                assert_false(fencing_is_refusal(-*e));
+        for (const int *e = (int[]) { EOPNOTSUPP, ENOTBLK, EPERM, EACCES, EBUSY, 0 }; *e; e++)
+                assert_true(fencing_is_refusal(-*e));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(automatic_fencing_needs_one_quorum_and_a_fitting_timeout),
+                cmocka_unit_test(outage_is_no_refusal_to_fence),
                 cmocka_unit_test(defaults_are_shorter_with_ha),
                 cmocka_unit_test(watchdog_is_fed_only_on_recent_evidence),
                 cmocka_unit_test(reservation_is_explained_only_by_a_fence_that_reached_its_group),
