@@ -75,14 +75,20 @@ static bool is_physical_machine(void)
 #endif
 }
 
-/* A paused virtual machine's watchdog is paused with it, so the other nodes must not count on its reset. */
+/*
+ * A virtual machine's watchdog is paused with it, and softdog hangs with the processor that has its timer. The other
+ * nodes count on a reset only if the mark is empty.
+ */
 static int create_mark(const char *mark)
 {
+        const char *doubt = !is_physical_machine()                     ? "virtual"
+                            : access("/sys/module/softdog", F_OK) == 0 ? "softdog"
+                                                                       : NULL;
         AUTO(closep) int fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
         if (fd < 0)
                 return -errno;
-        return is_physical_machine() || (dprintf(fd, "virtual\n") > 0 && fsync(fd) == 0) ? 0 : -errno;
+        return !doubt || (dprintf(fd, "%s\n", doubt) > 0 && fsync(fd) == 0) ? 0 : -errno;
 }
 
 /* A mark that is left over is made anew: only a change proves that this node's view of the directory is current. */
