@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from hacase import process_state
 from halibvirt import LibvirtCase
 from hangfs import HangFs
-from harness import main, needs_program, run
+from harness import REPO, main, needs_program, run
 from qemuguest import counts
 
 
@@ -1010,6 +1010,19 @@ class Libvirt(LibvirtCase):
         with contextlib.suppress(OSError):
             return (n.statuses / "web.xml").read_text()
         return ""
+
+    def test_a_hook_that_cannot_run_ends_no_guest(self):
+        self.n1.virsh("start", "web")
+        hook, program = Path(self.n1.root, "etc/libvirt/hooks/qemu.d/storaged"), Path(self.tmp, "hook")
+        program.write_text("import half_upgraded")
+        hook.unlink()
+        hook.write_text(Path(REPO, "debian/libvirt/storaged").read_text().replace("/usr/lib/storaged/hooks/libvirt-qemu", str(program)))
+        hook.chmod(0o755)
+        self.n1.libvirtd.stop()
+        self.n1.libvirtd.start()
+        self.n1.virsh("suspend", "web")  # waits until libvirt has reconnected
+        self.n1.virsh("destroy", "web")
+        self.cli_refused(self.n1.virsh("start", "web", check=False), text="half_upgraded")
 
     def test_what_users_do_with_virsh(self):
         local = Path(self.tmp, "local.raw")
