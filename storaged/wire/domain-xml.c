@@ -129,3 +129,18 @@ int domain_xml_read_disks(const char *xml, DomainDisks *ret)
                 r = add_disk(xml, end, ret);
         return r;
 }
+
+int domain_xml_has_switched(const char *before, const char *after)
+{
+        AUTO(domain_disks_deinit) DomainDisks old = { 0 }, now = { 0 };
+
+        if (domain_xml_read_disks(before, &old) < 0 || domain_xml_read_disks(after, &now) < 0)
+                return -ENOMEM;
+        VEC_EACH (disk, &now.all) {
+                const DomainDisk *other = domain_disks_find(&old, disk->slot);
+
+                if (other && !str_eq(other->image, disk->image))
+                        return 1;
+        }
+        return 0;
+}

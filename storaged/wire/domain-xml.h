@@ -26,6 +26,8 @@ void domain_disks_deinit(DomainDisks *d);
 const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
 /* Fills a zeroed struct. 0 or -ENOMEM. */
 int domain_xml_read_disks(const char *xml, DomainDisks *ret);
+/* Whether a disk has got another image, as by a snapshot or a pivot. 1, 0 or -ENOMEM. */
+int domain_xml_has_switched(const char *before, const char *after);
 /* "" if there is none, or `xml` is NULL. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
 /* QEMU's process in a status file, or 0. */

@@ -270,24 +270,47 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
         return r < 0 ? r : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, xml, err);
 }
 
+/* Scripts undefine a guest for a block job. A definition that comes during a snapshot may crash libvirtd. */
+static int define_running(Job *j, const char *name, const char *copy, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const uint64_t status_ns = domain_look(c, "run", name).mtime_ns;
+        AUTO(freep) char *status = domain_read_status(c, name);
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_read(j, name, &d, err);
+
+        if (r < 0 || d.is_persistent)
+                return r;
+        if (domain_look(c, "run", name).mtime_ns != status_ns ||
+            (status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "))))
+                return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
+        r = domain_xml_has_switched(copy, d.xml);
+        return r < 0 ? error_oom(err) : job_domain_define(j, r > 0 ? d.xml : copy, err);
+}
+
+/* While the guest runs here, libvirt knows its disks better than the cluster does. */
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         const Paths *paths = &job_get_core(j)->paths;
         AUTO(freep) char *copy = NULL, *agreed = NULL;
         AUTO(domain_deinit) Domain domain = { 0 };
+        char uuid[DOMAIN_UUID_SIZE];
+        bool is_new;
         int r = job_ha_definition_read(j, id, &copy, err)
                         ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
 
         if (r < 0 || !copy)
                 return r;
-        if (str_eq(copy, agreed)) {
-                r = job_domain_get(j, name, &domain, err);
-                if (r < 0 && r != -ESRCH)
-                        return r;
-        }
-        r = domain.is_persistent ? 0 : replace_definition(j, id, name, copy, err);
+        r = job_domain_get(j, name, &domain, err);
+        if (r < 0 && r != -ESRCH)
+                return r;
+        domain_xml_read_uuid(copy, uuid);
+        is_new = !domain.is_persistent || !str_eq(copy, agreed);
+        if (is_new)
+                r = domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
+                                                                  : replace_definition(j, id, name, copy, err);
         if (r >= 0)
-                r = job_domain_restore_history(j, name, copy, !domain.is_persistent, err);
+                r = job_domain_restore_history(j, name, copy, is_new, err);
         return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
 }
 

@@ -18,6 +18,7 @@
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/state.h"
+#include "wire/domain-xml.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -198,10 +199,28 @@ static void set_history(Job *j, const Migration *m)
                 log_warning("%s; its next backup has to be a full one", why.text);
 }
 
+/* It brings the edits from the time of the copy. But a guest that runs here may have got a snapshot since. */
+static int update_definition(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO(freep) char *status = NULL;
+        int r = m->is_online ? job_domain_read(j, m->name, &d, err) : 0;
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        r = d.is_persistent ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
+        if (r > 0 && (status = domain_read_status(job_get_core(j), m->name))) /* the source's may be the newer one */
+                r = domain_xml_has_switched(m->xml, status);
+        if (r > 0)
+                log_warning("guest %s keeps its definition here, whose disks differ from those on node %s", m->name,
+                            m->source);
+        return r < 0 ? error_oom(err) : r > 0 ? 0 : job_domain_define(j, m->xml ?: "", err);
+}
+
 static int define(Job *j, const Migration *m, struct storaged_error *err)
 {
         enum domain_action autostart = m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF;
-        int r = m->is_transient ? 0 : job_domain_define(j, m->xml ?: "", err) ?: job_domain_do(j, m->name, autostart, err);
+        int r = m->is_transient ? 0 : update_definition(j, m, err) ?: job_domain_do(j, m->name, autostart, err);
 
         if (r >= 0)
                 set_history(j, m);

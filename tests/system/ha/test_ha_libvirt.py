@@ -529,6 +529,45 @@ class Libvirt(LibvirtCase):
         self.ha("set", "vm:web", "--state", "started")
         self.wait_runs("web", self.n2, self.n3)
 
+    def wait_for_beats(self):
+        """Until the other nodes have heard two more signs of life from n1."""
+        seen = {self.n2: set(), self.n3: set()}
+
+        def have_heard():
+            for n, beats in seen.items():
+                beats.update(re.findall(r"lrm n1 .*?(\d+:\d+:\d+)", n.d.pvesm("ha", "status").out))
+            return all(len(beats) > 2 for beats in seen.values())
+        self.wait(have_heard, "n1 is heard")
+
+    def wait_published(self, text):
+        self.wait(lambda: text in Path(self.n3.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the cluster's copy has " + text)
+
+    def test_an_undefined_guest_is_defined_again_with_the_disks_that_it_runs_on(self):
+        self.add_and_silence_n1()
+        copy, overlay = self.images / "new.raw", self.images / "nightly.qcow2"
+        self.n1.virsh("undefine", "web")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--wait", "--pivot")
+        self.n1.start()
+        self.wait_published(str(copy))
+        self.wait_for_beats()
+        self.n1.virsh("undefine", "web")
+        self.n1.virsh("snapshot-create-as", "web", "--disk-only", "--no-metadata", "--diskspec", f"vda,file={overlay}")
+        self.wait_published(str(overlay))
+        self.ha("crm-command", "stop", "vm:web", "0")
+        self.wait_stopped()
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.results(self.n1, "hastart").count("OK") > 1, "it has booted")
+        self.assertIn(str(overlay), self.n1.virsh("domblklist", "web").out)
+
+    def test_a_snapshot_right_after_a_migration_stays_in_the_definition(self):
+        self.migrate_to_n2("migration.committing.after=kill")
+        self.wait(lambda: not self.n2.d.is_running(), "n2 runs the guest, but has not stored its last definition")
+        self.n2.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        self.n2.start()
+        self.wait(lambda: list(Path(self.n2.root, "var/lib/storaged/ha-definitions").glob("vm*web")), "n2 has adopted it")
+        self.assertIn(".nightly", self.n2.virsh("domblklist", "web", "--inactive").out)
+        self.wait_published(".nightly")
+
     def wait_noted(self, text):
         self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*"))
                               for n in self.nodes), "all guards know of " + text)
