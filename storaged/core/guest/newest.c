@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/macro.h"
+#include "base/mounts.h"
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/definitions.h"
@@ -90,12 +91,18 @@ static uint64_t get_size(Job *j, const char *volid)
         return json_get_uint(row, "size", 0);
 }
 
+/* Any file of the same size looks like a copy, such as a backup. So that guess serves only without better evidence. */
+static bool may_have_unknown_copy(const KnownLayers *known)
+{
+        return known->lost_s > 0 && !(known->has_guards_note && known->published_s + PUBLISH_S >= known->lost_s);
+}
+
 /* If its node was publishing until the end, only the last seconds are in doubt, and a quick search will do. */
 static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_object **ret, struct storaged_error *err)
 {
         const uint64_t silent_s = known->published_s - MIN(known->published_s, PUBLISH_S);
         AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format, "mirror", find_mirror(known, disk));
-        int r = json_add_uint(args, "after", known->time_s) ?: json_add_bool01(args, "idle-base", known->are_bases_idle) ?: json_add_uint(args, "written-after", silent_s) ?: json_add_uint(args, "born-after", silent_s) ?: json_add_uint(args, "born-before", known->lost_s > 0 ? known->lost_s + LINGER_S : 0);
+        int r = json_add_uint(args, "after", known->time_s) ?: json_add_bool01(args, "idle-base", known->are_bases_idle) ?: json_add_uint(args, "written-after", silent_s) ?: json_add_uint(args, "born-after", silent_s) ?: json_add_uint(args, "born-before", may_have_unknown_copy(known) ? known->lost_s + LINGER_S : 0);
 
         for (size_t i = 0; r >= 0 && i < known->scratch->n; i++)
                 r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
@@ -113,6 +120,29 @@ static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_o
         return search(j, args, ret, err);
 }
 
+/* Whether a guest has the file, by the path of any mount. 1 or 0. */
+static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+
+        if (strlist_adds(&paths, file) < 0 || mounts_list_aliases(file, &paths) == -ENOMEM)
+                return error_oom(err);
+        VEC_EACH (path, &paths) {
+                AUTO(need_deinit) Need place = { 0 };
+                int r = job_guest_locate(j, *path, &place, err);
+
+                if (r < 0)
+                        return r;
+                if (guest_find_drive(g, *path) || (place.volid && guest_find_need(g, place.volid)))
+                        return 1;
+                INVENTORY_EACH (other, all)
+                        if (!str_eq(other->uuid, g->uuid) &&
+                            (guest_find_drive(other, *path) || (place.volid && guest_find_need(other, place.volid))))
+                                return 1;
+        }
+        return 0;
+}
+
 /* Keeps those in answer["copies"] that no guest is known to have. A move's mark says which of its volumes counts. */
 static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_object *answer,
                                struct storaged_error *err)
@@ -125,20 +155,11 @@ static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_ob
         if (r >= 0 && json_count_rows(copies) > 0 && disk->volid)
                 r = job_guest_volume_state(j, disk->volid, &state, err);
         for (size_t i = json_count_rows(copies); r >= 0 && i-- > 0;) {
-                const char *path = json_object_get_string(json_get_row(copies, i));
-                AUTO(need_deinit) Need place = { 0 };
-                bool is_foreign = state.is_moving;
-
-                r = job_guest_locate(j, path, &place, err);
-                is_foreign |= guest_find_drive(g, path) || (place.volid && guest_find_need(g, place.volid));
-                INVENTORY_EACH (other, &all)
-                        is_foreign |=
-                                !str_eq(other->uuid, g->uuid) &&
-                                (guest_find_drive(other, path) || (place.volid && guest_find_need(other, place.volid)));
-                if (is_foreign)
+                r = state.is_moving ? 1 : is_taken(j, g, &all, json_object_get_string(json_get_row(copies, i)), err);
+                if (r > 0)
                         (void) json_object_array_del_idx(copies, i, 1);
         }
-        return r;
+        return MIN(r, 0);
 }
 
 int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,

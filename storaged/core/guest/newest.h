@@ -14,6 +14,7 @@ typedef struct KnownLayers {
         uint64_t lost_s;        /* when that node was lost; 0: it was not, so only overlays and bases are looked for */
         const char *override;   /* how an administrator says that the definition is right */
         bool was_taking_snapshot;
+        bool has_guards_note; /* so `mirrors` also covers the last seconds of its node */
 } KnownLayers;
 
 /*

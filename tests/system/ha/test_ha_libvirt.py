@@ -568,6 +568,34 @@ class Libvirt(LibvirtCase):
         self.assertIn(".nightly", self.n2.virsh("domblklist", "web", "--inactive").out)
         self.wait_published(".nightly")
 
+    def wait_not_held_back(self):
+        self.wait(lambda: "last writes" in self.ha("status").out or self.running("web"), "HA has decided")
+        self.assertTrue(self.running("web"), self.ha("status").out)
+
+    def test_a_backup_of_equal_size_is_not_taken_for_a_copy(self):
+        self.add()
+        self.wait_noted(self.disk)
+        self.wait_reported()
+        self.wait_for_beats()
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        (self.images / "backup.img").write_bytes(bytes(1 << 20))
+        self.wait_not_held_back()
+
+    def test_a_disk_under_a_second_mount_is_not_taken_for_a_copy(self):
+        self.add_storage("other")
+        self.add_storage("again")
+        for n in self.nodes:
+            run("nsenter", "-m", "-t", str(n.d.pid), "mount", "--bind", f"{self.tmp}/other", f"{self.tmp}/again")
+        second = self.n1.d.path(self.n1.d.alloc("other", 100, size="1M"))
+        self.n1.virsh("attach-disk", "web", second, "vdb", "--config")
+        self.add_and_silence_n1()
+        self.cut_silent_n1()
+        for note in [note for n in self.nodes for note in Path(n.root, "run/storaged-guard").glob("disks-*")]:
+            note.unlink()  # as after a cold start
+        os.utime(second)
+        self.wait_not_held_back()
+
     def wait_noted(self, text):
         self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*"))
                               for n in self.nodes), "all guards know of " + text)

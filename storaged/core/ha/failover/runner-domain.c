@@ -13,8 +13,10 @@
 #include "core/guest/published-domain.h"
 #include "core/guest/volumes.h"
 #include "core/ha/store/identity.h"
+#include "core/ha/store/store.h"
 #include "core/storage/storage.h"
 #include "wire/json-rows.h"
+#include "wire/protocol/guard-protocol.h"
 
 #define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
 #define LIBVIRT_GUESTS_S 300         /* its default */
@@ -160,6 +162,13 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
+static bool has_guards_note(const Core *c, const char *uuid)
+{
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+
+        return !ha_has_older_node(c) && guard_note_read(c->paths.root, uuid, &note, NULL) >= 0 && note.status_ns > 0;
+}
+
 /* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
 static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, struct storaged_error *err)
 {
@@ -176,6 +185,7 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, stru
 
         if (str_eq(profile.last.node, job_get_core(j)->node)) /* libvirt notes a pivot in the definition */
                 strlist_deinit(&profile.last.mirrors);
+        known.has_guards_note = r >= 0 && has_guards_note(job_get_core(j), p.domain.uuid);
         known.was_taking_snapshot = profile.last.is_taking_snapshot;
         known.are_bases_idle =
                 profile.last.confirmed_s > 0 && (!profile.last.has_block_job || profile.last.has_idle_bases);
