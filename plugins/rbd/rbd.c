@@ -187,15 +187,23 @@ static int rbdstore_activate_storage(void *self, STORAGED_ERR)
 {
         RbdStore *s = self;
         struct storaged_status unused = { .size = sizeof(unused) };
+        struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
         STORE_WATCH(s, "reach pool '%s'", s->pool);
         r = look_twice(s, &unused, err);
+        if (r < 0)
+                return r;
+        ceph_watch_extend(&s->cluster.watch, 3 * CEPH_SHORT_MS);
+        r = trash_clean(s, &why);
         ceph_watch_again(&s->cluster.watch);
         if (r >= 0)
-                r = trash_clean(s, err);
-        ceph_watch_again(&s->cluster.watch);
-        return r < 0 ? r : import_clean(s, err);
+                r = import_clean(s, &why);
+        if (r != -ETIMEDOUT)
+                return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : r;
+        /* Guests don't need the trash, and each image is checked for an interrupted change before it is used. */
+        s->cluster.host->log(s->cluster.host->handle, STORAGED_LOG_WARNING, "%s", why.text);
+        return 0;
 }
 
 /* Problems of the cluster that concern this storage; and its pool may have no application. */

@@ -243,6 +243,33 @@ for i in range(n):
 class TwoOsds(CephTest):
     CEPH = {"osds": 2}
 
+    def test_a_start_does_not_need_the_trash(self):
+        pool = self.add_rbd()
+        self.mon("osd set", key="nodown")
+        self.mon("osd set-require-min-compat-client", version="luminous")
+
+        def place(name):
+            return self.mon("osd map", pool=pool, object=name)
+        trash = place("rbd_trash")["pgid"]
+        for vmid in range(100, 200):
+            volume = self.d.alloc("kube", vmid=vmid, size="4096")
+            self.python(f"open('/share/ceph/id', 'w').write(rbd.Image(io('{pool}'), '{volume[5:]}', read_only=True).id())")
+            header = "rbd_header." + pathlib.Path(self.lab.share, "ceph/id").read_text()
+            needed = ["rbd_directory", "rbd_info", "rbd_storaged_imports", "rbd_mirroring", "rbd_id." + volume[5:], volume[5:] + ".rbd", header]
+            if all(place(name)["pgid"] != trash for name in needed):
+                break
+        self.mon("osd pool set", pool=pool, var="size", val="1", yes_i_really_mean_it=True)
+        for name, osd in ("rbd_trash", 1), *((name, 0) for name in needed):
+            self.mon("osd pg-upmap", pgid=place(name)["pgid"], id=[osd])
+            wait_until(lambda: place(name)["acting"] == [osd], f"{name} is on its OSD", 60)
+        self.d.pvesm("activate", volume)
+        self.d.stop()
+        ceph.osd_stop(self.lab, 1)
+        try:
+            self.start_daemon().pvesm("activate", volume)
+        finally:
+            ceph.osd_resume(self.lab, 1)
+
     def test_a_change_waits_for_an_osd_that_the_status_does_not_ask(self):
         pool = self.add_rbd()
         self.mon("osd set", key="nodown")
