@@ -347,6 +347,77 @@ static int set_quota(Admin *a, const char *pool, const char *field, const char *
         return ceph_mon(&a->cluster, NULL, err, "osd pool set-quota", "pool", pool, "field", field, "val", value, NULL);
 }
 
+static uint64_t get_number(const Admin *a, const char *arg)
+{
+        return strtoull(admin_get(a, arg) ?: "0", NULL, 10);
+}
+
+/* 0 is no limit. Raising a quota never does harm, even if the pool stays full. */
+static int check_quota(const Admin *a, const char *arg, uint64_t present, uint64_t used, STORAGED_ERR)
+{
+        uint64_t wanted = get_number(a, arg);
+
+        if (wanted == 0 || wanted > used || (present > 0 && wanted >= present))
+                return 0;
+        return error_set_param(err, -EINVAL, arg,
+                               "pool '%s' would be full, and its guests would hang: set %s to more than %llu",
+                               admin_get(a, "pool-name"), arg, (unsigned long long) used);
+}
+
+/* Ceph resets min_size to this when the size is set. */
+static uint64_t get_default_min_size(const Admin *a, uint64_t size)
+{
+        char text[24] = "";
+        uint64_t n;
+
+        (void) rados_conf_get(a->cluster.rados, "osd_pool_default_min_size", text, sizeof(text));
+        n = strtoull(text, NULL, 10) ?: size - size / 2;
+        return n < size ? n : size;
+}
+
+/* A placement group with fewer than min_size copies serves nobody. */
+static int check_copies(Admin *a, json_object *pool, STORAGED_ERR)
+{
+        uint64_t wanted = get_number(a, "min-size") ?: get_default_min_size(a, get_number(a, "size"));
+
+        if (wanted <= json_get_uint(pool, "min_size", 0))
+                return 0;
+        for (unsigned pg = 0; pg < json_get_uint(pool, "pg_num", 0); pg++) {
+                AUTO_JSON *map = NULL;
+                unsigned n_copies = 0;
+                char id[32];
+                int r;
+
+                (void) snprintf(id, sizeof(id), "%u.%x", (unsigned) json_get_uint(pool, "pool", 0), pg);
+                ceph_watch_again(&a->cluster.watch);
+                r = ceph_mon(&a->cluster, &map, err, "pg map", "pgid", id, NULL);
+                if (r < 0)
+                        return r;
+                JSON_EACH (osd, json_get(map, "acting"))
+                        n_copies += json_object_get_int(osd) != INT32_MAX; /* a missing shard */
+                if (n_copies < wanted)
+                        return error_set(
+                                err, -EBUSY,
+                                "the guests of pool '%s' would hang, because some data has only %u of the %u "
+                                "copies that min_size would require: use --min_size %u until Ceph has made more",
+                                admin_get(a, "pool-name"), n_copies, (unsigned) wanted,
+                                (unsigned) json_get_uint(pool, "min_size", 0));
+        }
+        return 0;
+}
+
+static int check_stays_usable(Admin *a, const PoolMap *m, json_object *pool, STORAGED_ERR)
+{
+        json_object *usage = pool_usage(m, admin_get(a, "pool-name"));
+        int r = check_quota(a, "quota-bytes", json_get_uint(pool, "quota_max_bytes", 0),
+                            json_get_uint(usage, "stored", 0), err);
+
+        if (r >= 0)
+                r = check_quota(a, "quota-objects", json_get_uint(pool, "quota_max_objects", 0),
+                                json_get_uint(usage, "objects", 0), err);
+        return r < 0 ? r : check_copies(a, pool, err);
+}
+
 int act_pool_set(Admin *a, json_object **ret, STORAGED_ERR)
 {
         static const char *const variables[][2] = { { "size", "size" },
@@ -367,6 +438,7 @@ int act_pool_set(Admin *a, json_object **ret, STORAGED_ERR)
         if (application && pool_applications(pool, &has) > 0 && strcmp(has, application) != 0)
                 return error_set_param(err, -EEXIST, "application",
                                        "pool '%s' already has the application '%s', which is never changed", name, has);
+        r = check_stays_usable(a, &m, pool, err);
         for (size_t i = 0; i < 3 && r >= 0; i++)
                 if (admin_get(a, variables[i][0]))
                         r = set_variable(a, name, variables[i][1], admin_get(a, variables[i][0]), err);

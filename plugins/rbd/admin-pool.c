@@ -45,7 +45,7 @@ json_object *pool_find(const Admin *a, const PoolMap *m, const char *name, STORA
         return pool;
 }
 
-static json_object *pool_usage(const PoolMap *m, const char *name)
+json_object *pool_usage(const PoolMap *m, const char *name)
 {
         return json_get(ceph_json_find(json_get(m->usage, "pools"), "name", name), "stats");
 }

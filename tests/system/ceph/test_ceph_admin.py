@@ -342,6 +342,18 @@ class Pools(Admin):
         self.assertNotIn("kube", self.pools())
         self.assertEqual(self.checks(), {})
 
+    def test_changes_that_would_stop_guests_are_refused(self):
+        self.ceph("pool", "create", "kube", "--size", "1")
+        self.python("io('kube').write_full('data', b'x' * (1 << 20))")
+        wait_until(lambda: any(p["name"] == "kube" and p["stats"]["stored"] >= 1 << 20 for p in self.mon("df")["pools"]), "Ceph has counted it", 60)
+        for change in "--quota-bytes 500", "--quota-objects 1", "--size 3", "--size 2 --min_size 2":
+            with self.subTest(change):
+                self.assertIn("would hang", self.ceph("pool", "set", "kube", *change.split(), check=False).err)
+        pool, = [p for p in self.mon("osd dump")["pools"] if p["pool_name"] == "kube"]
+        self.assertEqual([pool[key] for key in ("size", "min_size", "quota_max_bytes", "quota_max_objects")], [1, 1, 0, 0])
+        for change in "--quota-bytes 1G", "--quota-bytes 0", "--size 3 --min_size 1", "--size 1":
+            self.ceph("pool", "set", "kube", *change.split())
+
     def test_killed_between_any_two_steps(self):
         """The same command again takes back what the killed one had made, and makes it whole."""
         for point in ("rbd.pool-create.noted", "rbd.pool-create.bare", "rbd.pool-create.made", "rbd.pool-create.all", "ceph.pool.made"):
