@@ -80,6 +80,15 @@ static bool has_secrets(const Core *c)
                secrets.n > 0;
 }
 
+/* A secret is defined first, as UUID.xml. Its value follows in a second file. */
+static bool has_value(const StrList *files, const char *definition)
+{
+        VEC_EACH (file, files)
+                if (strncmp(*file, definition, strlen(definition) - strlen("xml")) == 0 && !str_skip(*file, definition))
+                        return true;
+        return false;
+}
+
 /* Reads libvirt's files, so that an ordinary start does not call libvirtd back from its hook. */
 static bool has_secret(const Core *c, const char *storage)
 {
@@ -94,7 +103,7 @@ static bool has_secret(const Core *c, const char *storage)
 
                 if (str_ends_with(*file, ".xml") && str_printf(&path, "%s/%s", dir, *file) >= 0 &&
                     fs_read_file(path, SECRET_XML_MAX, &xml, NULL) >= 0 && strstr(xml, name))
-                        return true;
+                        return has_value(&files, *file);
         }
         return false;
 }

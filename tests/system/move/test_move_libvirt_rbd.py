@@ -112,6 +112,11 @@ class Rbd(WithLibvirt, CephTest):
         self.power_off(self.boot(self.volid))
         volid = self.move(self.volid, "kube", delete=1)
         secret, = pathlib.Path(self.root, "etc/libvirt/secrets").glob("*.xml")
+        definition = shutil.copy(secret, self.tmp)
+        self.virsh("secret-undefine", secret.stem)
+        self.virsh("secret-define", definition)  # another start has not given it its value yet
+        self.virsh("start", "web")
+        self.virsh("destroy", "web")
         self.virsh("secret-undefine", secret.stem)
         self.virsh("start", "web")
         self.domain_runs_on(volid)
