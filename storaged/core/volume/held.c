@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "cluster/file-cache.h"
+#include "core/config/traits.h"
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
 #include "wire/json-rows.h"
@@ -223,6 +224,34 @@ int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error 
         if (!twins_id_was_elsewhere(c, s) || str_eq(twins_find_successor(c, s->id), s->id))
                 return 0;
         return job_aside(j, check_no_leases, s->id, err);
+}
+
+static int check_none_active(Core *c, void *storage, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList leases = { 0 };
+        int r = lease_list(&c->paths, storage, false, &leases, err);
+
+        VEC_EACH (e, &leases)
+                if (e->data && !record_is_temporary(e) && lease_is_valid(e->data))
+                        return error_set(
+                                err, -EBUSY,
+                                "volume '%s' is active on node '%s', and would not be found after this change: "
+                                "add another storage instead. If the data is already at the new place, use --force",
+                                json_get_string(e->data, "volume"), json_get_string(e->data, "node"));
+        return r;
+}
+
+int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_error *err)
+{
+        const StorageConfig *now = config_find(job_get_core(j)->config, next->id);
+        const char *location = storage_get_traits(next)->location;
+        AUTO(freep) char *from = NULL, *to = NULL;
+
+        if (!now || now->broken || storage_expand(now, location, &from) < 0 || storage_expand(next, location, &to) < 0)
+                return 0;
+        if (str_eq(from, to) && storage_has_same_image_dir(now, next))
+                return 0;
+        return job_aside(j, check_none_active, next->id, err);
 }
 
 /* --- for a storage's list of volumes */

@@ -35,5 +35,7 @@ const char *job_held_pick(Job *j, const StrList *volids);
 int held_check_lun(Core *c, const char *volid, struct storaged_error *err);
 /* -EBUSY if the id of this new storage still has leases that protect other data. */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err);
+/* -EBUSY if a shared storage with leases is to get another pool, namespace or directory of disks. */
+int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_error *err);
 /* Appends the ids of the storages that have or had leases in the cluster. It blocks. */
 int held_list_storages(const Paths *p, StrList *ret);

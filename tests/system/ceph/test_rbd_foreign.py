@@ -381,5 +381,25 @@ watch = ctx.watch('rbd_mirroring', lambda *args: None) if {is_mirrored} else Non
         self.assertIn("has it open", self.free_fails(v))
 
 
+class Definition(CephTest):
+    def test_active_volumes_keep_their_place(self):
+        self.add_rbd(pool="rbd")
+        self.d.pvesm("add", "dir", "files", "--path", self.tmp + "/files", "--shared", "1", "--content", "images")
+        volumes = [self.d.alloc(storage, vmid=100, size="4096") for storage in ("kube", "files")]
+        for volume in volumes:
+            self.d.pvesm("activate", volume)
+        changes = f"kube --pool {self.fresh_pool()}", "kube --namespace site", "files --content-dirs images=disks"
+        for change in changes:
+            with self.subTest(change):
+                self.assertIn("is active on node 'n1'", self.d.pvesm("set", *change.split(), check=False).err)
+        for change in ("kube --delete pool", "kube --monhost 127.0.0.1:3300", "files --content-dirs iso=cds",
+                       changes[0] + " --force", "kube --pool rbd --force"):
+            self.d.pvesm("set", *change.split())
+        for volume in volumes:
+            self.d.pvesm("deactivate", volume)
+        for change in changes:
+            self.d.pvesm("set", *change.split())
+
+
 if __name__ == "__main__":
     main()
