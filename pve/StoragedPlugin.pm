@@ -200,6 +200,13 @@ sub on_update_hook {
 
     die "content-dirs: invalid directory '$dir' for managed storage '$storeid': use a plain relative path, such as my/isos\n"
         if defined $dir;
+    for (split /,/, $changes->{options} // '') {
+        my ($version) = $builtin->type() eq 'nfs' ? /\A (?: (?:nfs)?vers= | v(?=\d) ) (.*)/x : ();
+        my ($port)    = /\A(?:mount)?port=(.*)/;
+
+        die "options: invalid NFS version '$version': use 3, 4, 4.0, 4.1 or 4.2\n" if ($version // 3) !~ /\A(?:3|4|4\.[012])\z/;
+        die "options: invalid port '$port': use a number from 0 to 65535\n" if defined $port && ($port !~ /\A\d+\z/a || $port > 65_535);
+    }
     return $builtin->on_update_hook($storeid, $changes, @more);
 }
 
@@ -928,11 +935,20 @@ sub lacks_room_for_overlay {
     return !(close($file) && $is_written) && ($!{ENOSPC} || $!{EDQUOT});
 }
 
+# Next, Proxmox VE stops and locks the guest. During an upgrade, storaged may not have the route yet.
+sub prepare_rollback {
+    my ($storeid, $volname) = @_;
+    my $reply = change(change => POST => route($storeid, 'prepare-rollback'), volume => "$storeid:$volname");
+
+    data_of($reply) if $reply->{status} != 404;
+    return;
+}
+
 # Proxmox VE's own code would activate a chain behind storaged's back to read it.
 sub volume_rollback_is_possible {
     my ($builtin, $scfg, $storeid, $volname, $snapname, $blockers) = @_;
 
-    data_of(change(change => GET => '/version')); # next, the guest is stopped and locked
+    prepare_rollback($storeid, $volname) if !arguments_of('volume_snapshot_rollback');
     return $builtin->volume_rollback_is_possible($scfg, $storeid, $volname, $snapname, $blockers)
         if !is_chain($builtin, $scfg, $volname);
     if (my $snapshot = thin_snapshots($scfg, $storeid, $volname)->{$snapname}) {

@@ -79,6 +79,8 @@ const Route claim_routes[] = {
             "Deactivates the volume, unless a guest or process on this node needs it."),
         ROW("/handoff", handoff_params, CLAIM_HANDOFF,
             "Prepares a migration, after clearing what earlier ones have left behind."),
+        ROW("/prepare-rollback", volume_params, CLAIM_PREPARE_ROLLBACK,
+            "Clears unused leases, and fails if a task or another node would prevent a rollback."),
         ROW("/share", volume_params, CLAIM_SHARE,
             "Lets guests on several nodes use the volume at once, without a lease."),
         ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),

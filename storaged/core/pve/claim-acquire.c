@@ -17,6 +17,7 @@
 #include "core/ha/store/survivor.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
+#include "core/volume/access.h"
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
 #include "wire/json-rows.h"
@@ -287,6 +288,44 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
         return claim_run(j, c, NULL, VOLUME_HANDOVER, args, err);
 }
 
+static bool may_have_obstacle(const Claim *c, const VolumeRecords *v)
+{
+        return c->is_shared && !volume_is_free(v) &&
+               (volume_get_place(v, c->core->node) != HELD_HERE || v->ticket.state != TICKET_NONE);
+}
+
+/* The takeover itself has to wait until the guest is stopped: its fence could hit that guest. */
+static int check_lost_partner(Job *j, const Claim *c, const char *node, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (is_worth_retrying(j, c, node) || job_check_gone_from(j, node, c->volid, &why) >= 0)
+                return 0;
+        return error_set(err, -EBUSY, "volume '%s' is part of an interrupted migration: %.700s", c->volid, why.text);
+}
+
+int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Claim *c = data;
+        const VolumeAccess change = { TO_CHANGE, c->core->node };
+        const char *others[2];
+        int r = job_read_records(j, c->volid, &v, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (volume_is_held_by(v, change.node) && volume_list_other_holders(v, change.node, others) > 0 &&
+            !is_online(c->core, others[0]))
+                return volume_access_check_holds(&v->holds, c->volid, &change, err)
+                               ?: check_lost_partner(j, c, others[0], err);
+        if (may_have_obstacle(c, v)) {
+                free(TAKE(v));
+                r = clear(j, c, err) ?: job_read_records(j, c->volid, &v, err);
+        }
+        return r < 0 ? r : volume_access_next(v, &change, err);
+}
+
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *records = NULL;
@@ -303,8 +342,7 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
                 return r < 0 ? r : 0;
         }
         r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || volume_is_free(records) ||
-            (volume_get_place(records, c->core->node) == HELD_HERE && records->ticket.state == TICKET_NONE))
+        if (r < 0 || !may_have_obstacle(c, records))
                 return r;
         r = clear(j, c, err);
         if (r < 0)

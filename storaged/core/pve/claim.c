@@ -126,6 +126,7 @@ static int begin(Claim *c)
                 [CLAIM_HANDOFF] = { "handoff", claim_handoff },
                 [CLAIM_SHARE] = { "share", claim_share },
                 [CLAIM_UNSHARE] = { "unshare", claim_unshare },
+                [CLAIM_PREPARE_ROLLBACK] = { "prepare-rollback", claim_prepare_rollback },
         };
 
         if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
@@ -162,7 +163,7 @@ static int check(Core *core, const VolumeCall *call, const ClaimOptions *o, Clai
 
         if (r < 0)
                 return r;
-        if (o->kind != CLAIM_CALL && !s->is_shared)
+        if (o->kind != CLAIM_CALL && o->kind != CLAIM_PREPARE_ROLLBACK && !s->is_shared)
                 return error_set_param(err, -EINVAL, "volume",
                                        "storage '%s' is not shared: no other node has its volumes", s->id);
         if (claim_new(core, call, o, ret) < 0)

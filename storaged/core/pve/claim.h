@@ -15,6 +15,7 @@ enum claim_kind {
         CLAIM_HANDOFF, /* on the source of a migration: get the volume, and write a ticket for `peer` */
         CLAIM_SHARE,   /* the volume becomes a shared disk */
         CLAIM_UNSHARE,
+        CLAIM_PREPARE_ROLLBACK, /* clear or report what would refuse it, while the guest still runs */
 };
 
 typedef struct ClaimOptions {

@@ -94,12 +94,14 @@ const char *manage_get_remedy(int code)
 /* A missing volume is no obstacle: its guest does not start either way. */
 static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        struct storaged_error refusal = STORAGED_ERROR_INIT;
         AUTO_JSON *listed = json_object_new_object();
         AUTO_JSON *rows = NULL;
 
-        /* The list only saves calls. */
-        (void) call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &rows, &ignored);
+        /* The list saves calls, and shows whether the plugin can start with this definition. */
+        if (call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &rows, &refusal) < 0 &&
+            (refusal.code == -EINVAL || refusal.code == -EAGAIN))
+                note(s, "failed", "%s", refusal.text);
         for (size_t i = 0; i < json_count_rows(rows); i++)
                 (void) json_add_bool01(listed, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
         INVENTORY_EACH (g, &s->guests)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The plugin for Proxmox VE steps in before a task of Proxmox VE would stop a guest or hand out wrong data."""
+import json
 import os
 import pathlib
 import select
@@ -8,7 +9,9 @@ import socket
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
-from harness import REPO, DaemonTest, main, run
+from harness import REPO, DaemonTest, main, run, wait_until
+from test_claim import Claims
+from test_manage import Pve, install_plugin, is_managed
 
 # The calls of vzdump. Each question to the guest's monitor is a connection, which the test answers.
 BACKUP = """use IO::Socket::UNIX;
@@ -17,6 +20,10 @@ sub PVE::QemuServer::Helpers::vm_running_locally { 4711 }
 sub PVE::QemuServer::Monitor::mon_cmd { +{ status => scalar readline IO::Socket::UNIX->new(Peer => 'monitor') } }
 $types->{dir}->activate_volume('one', {}, '100/vm-100-disk-0.raw');
 close PVE::QemuServer::register_qmeventd_handle(100);"""
+
+
+def rollback_error(d, volid):
+    return pveplugin.calls(d.root, ("volume_rollback_is_possible", volid, "s1"))[0].error or ""
 
 
 @pveplugin.needs_perl()
@@ -53,6 +60,20 @@ class Guards(DaemonTest):
         self.d.stop()
         self.assertIn("storaged can't be asked", pveplugin.calls(self.root, question)[0].error)
 
+    def test_a_move_refuses_a_rollback_before_the_guest_is_stopped(self):
+        mark = pathlib.Path(self.root, "etc/pve/priv/storaged/marks", self.disk.replace(":", "%3A").replace("/", "%2F") + ".json")
+        mark.parent.mkdir(exist_ok=True)
+        mark.write_text(json.dumps({"volume": self.disk, "state": "moving", "from": self.disk, "node": "n1", "id": "1"}), "ascii")
+        self.assertIn("unfinished move", rollback_error(self.d, self.disk))
+
+    def test_mount_options_that_would_make_the_storage_inactive_are_refused(self):
+        def error(kind, options):
+            return self.error_of(f"sub PVE::Storage::Plugin::type {{ '{kind}' }} "
+                                 f"$types->{{{kind}}}->on_update_hook('one', {{ options => '{options}' }})")
+        for options in "hard,vers=4.3", "v2", "nfsvers=", "port=nfs", "mountport=65536":
+            self.assertIn("options: invalid", error("nfs", options))
+        self.assertEqual(error("nfs", "vers=4.2,v3,mountvers=1,port=0,noresvport") + error("cifs", "vers=3.1.1"), "")
+
     def test_directories_that_would_make_the_storage_inactive_are_refused(self):
         def error(storage, folder):
             return self.error_of(f"$types->{{dir}}->on_update_hook('{storage}', {{ 'content-dirs' => {{ iso => '{folder}' }} }})")
@@ -67,5 +88,32 @@ class Guards(DaemonTest):
         self.assertEqual(error("vm-100-disk-0"), "")
 
 
+class Rollback(Claims):
+    def test_what_other_nodes_hold_is_cleared_or_reported(self):
+        self.configure(self.n1)
+        self.activate(self.n2)
+        self.must(self.n1, "prepare-rollback")
+        self.ends_with()
+        self.activate(self.n3, self.n1)
+        self.must(self.n1, "prepare-rollback")
+        self.ends_with(self.n1)
+        self.activate(self.n3, self.n1)
+        self.n3.d.kill()
+        self.n3.kill_corosync()
+        wait_until(lambda: self.n1.online() == ["n1", "n2"], "n3 is out")
+        self.assertIn("interrupted migration", self.refused(self.ask(self.n1, "prepare-rollback"), 409).message)
+        self.assertEqual(self.holders(), ["n1", "n3"])
+
+
+class Manage(Pve):
+    def test_a_definition_that_only_proxmox_takes_is_not_managed(self):
+        install_plugin(self.root)
+        self.write_config(f"dir: dumps\n\tpath {self.tmp}\n\tcontent backup\n\tcontent-dirs backup=/dumps\n")
+        wait_until(lambda: b"dumps" in self.d.request("GET", "/storage").body, "the file is read")
+        for _ in range(4):  # also while its worker waits to be restarted
+            self.assertIn("content-dirs", self.d.pvesm("manage", "dumps", check=False).err)
+        self.assertFalse(is_managed(self.d, "dumps"))
+
+
 if __name__ == "__main__":
-    main()
+    main(namespace=True)
