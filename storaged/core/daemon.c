@@ -522,7 +522,7 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
                 r = job_twins_update(j, d->id, err);
         if (r >= 0 && d->storage && !d->is_forced)
                 r = d->is_new ? job_held_check_new_id(j, d->storage, err)
-                              : job_held_check_new_place(j, d->storage, err);
+                              : job_held_check_new_place(j, d->storage, err) ?: job_ceph_login_check_change(j, d->storage, err);
         return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 

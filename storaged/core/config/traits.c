@@ -79,6 +79,11 @@ bool storage_has_whole_luns(const StorageConfig *s)
         return s && s->type && (s->type->naming == STORAGED_NAMING_ISCSI || s->type->naming == STORAGED_NAMING_LUN);
 }
 
+bool storage_maps_images(const StorageConfig *s)
+{
+        return s && str_eq(storage_config_get(s, "krbd"), "1");
+}
+
 bool storage_has_chains(const StorageConfig *s)
 {
         return s && (str_eq(storage_config_get(s, "snapshot-as-volume-chain"), "1") || storage_is_thin(s));

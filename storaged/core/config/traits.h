@@ -22,6 +22,8 @@ bool storage_has_trait(const StorageConfig *s, enum storaged_trait trait);
 const char *storage_get_volume_group(const StorageConfig *s);
 /* Where the name of its data is valid, by the last property of the trait `source`; or NULL. */
 const char *storage_get_server(const StorageConfig *s);
+/* Whether the kernel maps its images, which QEMU would otherwise open itself. */
+bool storage_maps_images(const StorageConfig *s);
 /* Whether its new qcow2 volumes are thin disks (core/thin/thin.h). */
 bool storage_is_thin(const StorageConfig *s);
 /* The least by which they grow, in bytes. */

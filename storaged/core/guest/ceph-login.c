@@ -8,6 +8,7 @@
 #include "core/config/secret.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
+#include "core/guest/inventory.h"
 #include "core/guest/portable.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
@@ -40,6 +41,26 @@ int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err
         const Core *c = job_get_core(j);
 
         return has_login(c, config_find(c->config, storage)) ? call(j, "ceph-check", storage, NULL, err) : 0;
+}
+
+int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .storage = next->id, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r;
+
+        if (storage_maps_images(next) || !storage_maps_images(config_find(job_get_core(j)->config, next->id)))
+                return 0;
+        r = job_inventory(j, &query, &guests, err);
+        INVENTORY_EACH (g, &guests)
+                VEC_EACH (n, &g->needs)
+                        if (g->owner == GUEST_LIBVIRT && n->volid && volid_is_on(n->volid, next->id) && n->path &&
+                            path_is_local(n->path))
+                                return error_set(err, -EBUSY,
+                                                 "guest %s would not start without krbd, because its definition names "
+                                                 "%s: move that disk to another storage first, or use --force",
+                                                 g->name ?: g->id, n->path);
+        return r;
 }
 
 static int renew(Job *j, const char *storage, struct storaged_error *err)

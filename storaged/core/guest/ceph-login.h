@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Keeps libvirt's guests able to log in to the Ceph clusters of RBD storages. */
+#include "core/config/config.h"
 #include "core/job/duty.h"
 
 /* -EOPNOTSUPP: libvirt's guests on this node could not open the storage's volumes. Other types pass. */
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);
+/* -EBUSY if the storage is to lose krbd while a guest of libvirt names one of its devices. */
+int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storaged_error *err);
 /* Before a start with this definition: gives libvirt those of our secrets that it names, if they are missing here. */
 int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err);
 /* Removes the storage's key from this node's libvirt, unless a guest needs it to start. */

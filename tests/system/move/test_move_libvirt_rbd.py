@@ -29,6 +29,18 @@ class Rbd(WithLibvirt, CephTest):
         self.assertNotIn("<auth", self.stored())
         self.power_off(volid)
 
+    def test_krbd_stays_while_a_definition_names_its_device(self):
+        self.add_rbd()
+        self.power_off(self.boot(self.volid))
+        self.move(self.volid, "kube")
+        for value in "101":  # QEMU opens this disk itself
+            self.d.pvesm("set", "kube", "--krbd", value)
+        device = self.d.path(self.d.alloc("kube", 100))
+        self.virsh("attach-disk", "web", device, "vdb", "--config", "--sourcetype", "block")
+        for change in ("--krbd", "0"), ("--delete", "krbd"):
+            self.assertIn("its definition names " + device, self.d.pvesm("set", "kube", *change, check=False).err)
+        self.d.pvesm("set", "kube", "--krbd", "0", "--force")
+
     def test_an_image_that_was_named_by_hand(self):
         self.add_rbd(pool="rbd")
         self.power_off(self.boot(self.volid))
