@@ -89,6 +89,8 @@ sub ask {
     return { status => $status, error => $error =~ s/\n+\z//r, code => $reply->{msg}{code} // '' };
 }
 
+sub end_pause { return delete $paused_until{read} }
+
 sub get_unless_paused {
     my ($kind, $seconds, @request) = @_;
     my $begin = now();
@@ -771,12 +773,27 @@ sub drop_merged {
     return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
 }
 
+# A failure would leave the guest locked. Unlike this list, the question about one volume waits through a stall.
+sub list_snapshots {
+    my ($storeid, $volname) = @_;
+    my @request = (route($storeid, 'snapshot'), volume => "$storeid:$volname");
+    local $@ = undef;
+    my $rows = eval { query(list => @request) };
+
+    return $rows if $rows;
+    for (1 .. 2) { # the first may be queued behind the call that hangs, and fail with it
+        return undef if !change(change => GET => route($storeid, 'content', $volname))->{status};
+    }
+    PVE::Storage::Custom::Storaged::Client::end_pause(); # the chain must come from storaged, too
+    return data_of(change(change => GET => @request));
+}
+
 # The snapshots of a thin volume, on all branches, by name. Empty for any other volume.
 sub thin_snapshots {
     my ($scfg, $storeid, $volname) = @_;
 
     return {} if !$scfg->{vgname};
-    my $rows = query(list => route($storeid, 'snapshot'), volume => "$storeid:$volname")
+    my $rows = list_snapshots($storeid, $volname)
         // die "can't list the snapshots of '$storeid:$volname': storaged does not answer\n";
     return { map { $_->{name} => $_ } grep { $_->{space} } @$rows };
 }

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import select
+import signal
 import socket
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -65,6 +66,13 @@ class Guards(DaemonTest):
         mark.parent.mkdir(exist_ok=True)
         mark.write_text(json.dumps({"volume": self.disk, "state": "moving", "from": self.disk, "node": "n1", "id": "1"}), "ascii")
         self.assertIn("unfinished move", rollback_error(self.d, self.disk))
+
+    def test_the_list_before_a_merge_or_rollback_waits_through_a_stall(self):
+        volname = self.d.post(self.d.at("one", "/content"), vmid=100, filename="vm-100-disk-1.qcow2", size="1M").split(":")[1]
+        for pid in self.d.workers():
+            os.kill(pid, signal.SIGSTOP)
+        script = f"PVE::Storage::Custom::Storaged::Managed::thin_snapshots({{ vgname => 1 }}, 'one', '{volname}'); warn 'it is listed'"
+        self.assertIn("it is listed", self.error_of(script))
 
     def test_mount_options_that_would_make_the_storage_inactive_are_refused(self):
         def error(kind, options):
