@@ -1091,6 +1091,17 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("destroy", "web")
         self.cli_refused(self.n1.virsh("start", "web", check=False), text="half_upgraded")
 
+        working = Path(REPO, "hooks/libvirt/qemu").read_text()
+        program.write_text(working)
+        self.n1.virsh("start", "web")
+        self.n1.virsh("managedsave", "web")
+        for broken in ("import half_upgraded", "import sys\nassert sys.argv[2] != 'restore'\n" + working):
+            program.write_text(broken)
+            self.cli_refused(self.n1.virsh("start", "web", check=False), text="prepare begin")
+        program.write_text(working)
+        self.n1.virsh("start", "web")
+        self.assertIn("restored", self.n1.virsh("domstate", "web", "--reason").out)
+
     def test_what_users_do_with_virsh(self):
         local = Path(self.tmp, "local.raw")
         local.write_bytes(bytes(1 << 20))
