@@ -79,6 +79,17 @@ class Storaged(Faulty):
             self.crash(self.target, point)
             self.check(point, "waiting" not in point)
 
+    def test_a_guest_that_ends_unseen_keeps_its_last_snapshot(self):
+        self.restart(self.target, "migration.committing.before=kill")
+        self.begin(self.source)
+        self.target.d.wait_dead(PATIENCE)
+        self.virsh(self.target, "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        self.virsh(self.target, "destroy", "web")
+        self.restart(self.target)
+        self.wait_settled()
+        home, = (n for n, state in zip(self.nodes, self.states()) if state)
+        self.assertIn(".nightly", self.virsh(home, "domblklist", "web").out)
+
     def test_the_copy_outlives_both(self):
         for end in ("kill", "stop"):
             self.begin(self.source, bwlimit=1024)

@@ -3,6 +3,7 @@
 #include "core/migration/migration.h"
 
 #include "base/log.h"
+#include "core/guest/domain.h"
 #include "core/job/record.h"
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
@@ -58,6 +59,19 @@ int migration_list(Core *c, json_object **ret, struct storaged_error *err)
         return 0;
 }
 
+/* A copy that runs is the guest, even if a crash or a full disk has kept that out of the journal. */
+static int abandon_incoming(Job *j, Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = m->state == MIGRATION_RESUMING ? job_domain_get(j, m->name, &d, err) : 0;
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        if (m->state > MIGRATION_RESUMING || d.is_running)
+                return error_set(err, -EBUSY, "its migration has not ended yet");
+        return job_receive_end(j, m, err);
+}
+
 static int abandon(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -68,9 +82,7 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (!migration_is_outgoing(&m))
-                return m.state <= MIGRATION_RESUMING ? job_receive_end(j, &m, err)
-                       : m.state == MIGRATION_TAKEN  ? 0
-                                                     : error_set(err, -EBUSY, "its migration has not ended yet");
+                return m.state == MIGRATION_TAKEN ? 0 : abandon_incoming(j, &m, err);
         free(relay_stop(c, &m));
         /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
         r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);

@@ -227,15 +227,28 @@ static int define(Job *j, const Migration *m, struct storaged_error *err)
         return r;
 }
 
+/* It may have run. Then only this node has its local disks' latest writes, or knows of its new snapshot. */
+static int take_ended(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_read(j, m->name, &d, err);
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        r = d.xml ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
+        if (r < 0)
+                return error_oom(err);
+        return r > 0 || m->disks.n > 0 ? before_resume(j, m, err)
+                                       : error_set(err, -EPERM, "its copy on node %s has ended", m->target);
+}
+
 static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
         int r = job_domain_get(j, m->name, &d, err);
 
-        /* It may have run, and then only this node has its latest writes. */
         if (r == -ESRCH || (r >= 0 && !d.is_active))
-                return m->disks.n > 0 ? before_resume(j, m, err)
-                                      : error_set(err, -EPERM, "its copy on node %s has ended", m->target);
+                return take_ended(j, m, err);
         if (r < 0 || d.is_running)
                 return r;
         r = before_resume(j, m, err);

@@ -820,6 +820,17 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: "vm:web: its migration has not ended yet" in self.n2.d.log, "n2's agent waits")
         counts(self.disk)
 
+    def test_a_target_that_cannot_write_its_journal_keeps_the_running_guest(self):
+        self.migrate_to_n2("migration.committing.before=error:28")
+        self.wait(lambda: "<domstatus state='running'" in self.status(self.n2), "n2 has resumed it")
+        pid = self.n2.pid_of("web")
+        self.wait(lambda: "vm:web: its migration has not ended" in self.n2.d.log or self.n2.pid_of("web") != pid, "n2 owns it")
+        self.n2.d.stop()
+        self.n2.start()
+        self.wait(lambda: self.record("web")["state"] == "started", "the migration has ended")
+        self.assertEqual(self.n2.pid_of("web"), pid)
+        self.wait_only_on(self.n2)
+
     def test_a_source_that_gives_up_waiting_leaves_the_disk_to_the_target(self):
         self.migrate_to_n2("migration.committing.after=kill")
         self.assertEqual(self.n2.d.wait_dead(90), -signal.SIGKILL)
