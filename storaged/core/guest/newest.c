@@ -36,7 +36,7 @@ static bool is_accounted_for(const KnownLayers *known, json_object *found)
 /* The image to which the disk may have been switched. Borrowed, or NULL. */
 static const char *find_mirror(const KnownLayers *known, const Need *disk)
 {
-        for (size_t i = 0; known->lost_s > 0 && i + 1 < known->mirrors->n; i += 2)
+        for (size_t i = 0; i + 1 < known->mirrors->n; i += 2)
                 if (str_eq(known->mirrors->items[i], disk->volid) || str_eq(known->mirrors->items[i], disk->path))
                         return known->mirrors->items[i + 1];
         return NULL;

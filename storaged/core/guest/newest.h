@@ -11,7 +11,7 @@ typedef struct KnownLayers {
         const StrList *mirrors; /* HaLastRun.mirrors */
         bool are_bases_idle;    /* no block job was writing to them */
         uint64_t published_s;   /* until when its node was publishing every change; 0: not known */
-        uint64_t lost_s;        /* when that node was lost; 0: it was not, so only overlays and bases are looked for */
+        uint64_t lost_s;        /* when that node was lost; 0: it was not, so unknown copies are not looked for */
         const char *override;   /* how an administrator says that the definition is right */
         bool was_taking_snapshot;
         bool has_guards_note; /* so `mirrors` also covers the last seconds of its node */

@@ -257,13 +257,37 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
+/* The guard of its last node may have seen more than storaged has published there. That of 0.3.0 replaces no note. */
+static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
+{
+        return note->status_ns > last->status_ns && (last->status_ns > 0 || !ha_has_older_node(c));
+}
+
+/* 1 or 0. After the loss of a node, the record calls for the same check. */
+static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLastRun *last, struct storaged_error *err)
+{
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        char uuid[DOMAIN_UUID_SIZE];
+        int i = HA_NONE, r;
+
+        domain_xml_read_uuid(xml, uuid);
+        r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
+        if (r >= 0 && is_news(job_get_core(j), &note, last))
+                r = job_ha_store_load_one(j, id, &s, &i, err);
+        return r < 0 ? r : i != HA_NONE && s.records[i].lost_s == 0;
+}
+
 /* Once this node has replaced its own definition, it no longer knows more of the last run than the others. */
 static int replace_definition(Job *j, const char *id, const char *name, const char *xml, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         int r = job_ha_profile_read(j, id, &profile, err);
 
-        if (r >= 0 && str_eq(profile.last.node, job_get_core(j)->node)) {
+        if (r >= 0)
+                r = has_ended_unseen(j, id, xml, &profile.last, err);
+        if (r > 0 || (r == 0 && str_eq(profile.last.node, job_get_core(j)->node))) {
+                profile.last.has_ended_unseen |= r > 0;
                 free(TAKE(profile.last.node));
                 r = job_ha_profile_write(j, id, &profile, err);
         }
@@ -426,7 +450,6 @@ static int note_switch(Job *j, const Need *disk, const DomainDisk *defined, cons
         return r;
 }
 
-/* The guard of its last node may have seen more than storaged has published there. That of 0.3.0 replaces no note. */
 static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct storaged_error *err)
 {
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
@@ -434,7 +457,7 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
         const Core *c = job_get_core(j);
         int r = guard_note_read(c->paths.root, p->domain.uuid, &note, err);
 
-        if (r < 0 || note.status_ns <= last->status_ns || (last->status_ns == 0 && ha_has_older_node(c)))
+        if (r < 0 || !is_news(c, &note, last))
                 return r;
         if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
                 return error_oom(err);
@@ -563,6 +586,14 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
         return lock_definition(j, id, &lock, err) ?: job_domain_publish_firmware(j, uuid, ret_paths, err);
+}
+
+int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err)
+{
+        AUTO(freep) char *copy = NULL;
+        int r = job_ha_definition_read(j, id, &copy, err);
+
+        return r < 0 || !copy ? r : record_store_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, copy, NULL, err);
 }
 
 void definition_forget(const Core *c, const char *id)

@@ -43,5 +43,7 @@ int definition_set_aside(const Core *c, const char *id, const char *suffix, cons
                          struct storaged_error *err);
 /* That of the local domain, if there is one; the suffix is its UUID. */
 int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err);
+/* A migration has brought the cluster's copy here, so whatever differs from now on is a local edit. */
+int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
 /* This node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);

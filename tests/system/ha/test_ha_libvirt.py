@@ -564,9 +564,36 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: not self.n2.d.is_running(), "n2 runs the guest, but has not stored its last definition")
         self.n2.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
         self.n2.start()
-        self.wait(lambda: list(Path(self.n2.root, "var/lib/storaged/ha-definitions").glob("vm*web")), "n2 has adopted it")
-        self.assertIn(".nightly", self.n2.virsh("domblklist", "web", "--inactive").out)
         self.wait_published(".nightly")
+        self.assertIn(".nightly", self.n2.virsh("domblklist", "web", "--inactive").out)
+
+    def end_unseen(self, n):
+        os.kill(n.pid_of("web"), signal.SIGKILL)
+        self.wait(lambda: not n.pid_of("web") and not self.status(n), "it has ended")
+        n.start()
+
+    def test_an_undefined_guest_that_ends_unseen_does_not_boot_the_disk_that_it_has_left(self):
+        self.add_and_silence_n1()
+        copy = self.images / "new.raw"
+        self.n1.virsh("undefine", "web")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--wait", "--pivot")
+        counts(str(copy))
+        self.end_unseen(self.n1)
+        self.wait_held_back(f"{copy} may have its last writes")
+        self.cli_refused(self.n1.virsh("start", "web", check=False), text="vm:web")
+        self.ha("relocate", "vm:web", "n2")
+        self.wait_held_back("`virsh edit` on node 'n2'")
+        self.edit(self.n2, re.escape(self.disk), str(copy))
+        self.guests["web"] = str(copy)
+        self.wait_runs("web", self.n2)
+
+    def test_a_guest_that_ends_unseen_after_a_migration_boots_its_last_snapshot(self):
+        self.migrate_to_n2("migration.committing.after=kill")
+        self.wait(lambda: not self.n2.d.is_running(), "n2 runs the guest, but has not stored its last definition")
+        self.n2.virsh("snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
+        self.end_unseen(self.n2)
+        self.wait(lambda: self.running("web"), "it runs")
+        self.assertIn(".nightly", self.running("web")[0].virsh("domblklist", "web").out)
 
     def wait_not_held_back(self):
         self.wait(lambda: "last writes" in self.ha("status").out or self.running("web"), "HA has decided")

@@ -128,6 +128,7 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
         r->is_owner = record->owner == s->self;
         if (!r->is_owner || r->pid > 0 || section->request != HA_REQUEST_STARTED)
                 r->blocked_usec = r->restore_usec = 0;
+        r->is_held_back &= r->is_owner && r->pid == 0;
         r->is_stale |= r->is_managed != is_managed;
         r->is_managed = is_managed;
         r->is_wanted = section->request == HA_REQUEST_STARTED;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What libvirt, systemd and their users ask of the agent. */
 #include "base/macro.h"
+#include "core/guest/portable.h"
 #include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/presence.h"
@@ -42,9 +43,9 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
         if (n >= 0 && entry == HA_ENTRY_START && r->is_managed && resident_is_domain(r) && !resident_has_namesake(r) &&
-            r->record.lost_s > r->checked_lost_s)
+            (r->is_held_back || r->record.lost_s > r->checked_lost_s))
                 return error_set(err, -EPERM,
-                                 "%s has failed over, and its disks may be outdated: see ha-manager status",
+                                 "%s is an HA resource, and its disks may be outdated: see ha-manager status",
                                  r->guest.id);
         return n;
 }
@@ -128,7 +129,14 @@ static int request_migration(Job *j, const char *name, const char *target, struc
 
 static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
 {
-        return admit(j, name, HA_ENTRY_INCOMING, err);
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* a full disk must not keep the guest paused */
+        int n = admit(j, name, HA_ENTRY_INCOMING, err);
+        const Resident *r = find(job_get_core(j), name);
+        AUTO(freep) char *id = n >= 0 && r && r->is_managed && !resident_has_namesake(r) ? strdup(r->guest.id) : NULL;
+
+        if (id)
+                (void) job_definition_note_arrival(j, id, &ignored);
+        return n;
 }
 
 void ha_agent_open(void)

@@ -471,8 +471,9 @@ static int check_recovery(Job *j, Resident *r, const StrList *volumes, struct st
                 n = job_ha_disks_check_not_moving(j, volumes, err);
         if (n >= 0 && r->record.lost_s == 0 && r->guest.runner->check_recovery)
                 n = job_ha_disks_locate(j, volumes, &place, err);
-        if (n >= 0 && place >= HA_DISKS_ORPHANED && r->guest.runner->check_recovery)
-                n = r->guest.runner->check_recovery(j, &r->guest, &r->record, err);
+        if (n >= 0 && r->guest.runner->check_recovery)
+                n = r->guest.runner->check_recovery(j, &r->guest, &r->record, place >= HA_DISKS_ORPHANED, err);
+        r->is_held_back = n == -ENOTUNIQ;
         r->checked_lost_s = n < 0 ? 0 : r->record.lost_s;
         return n;
 }

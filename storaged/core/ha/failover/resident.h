@@ -63,6 +63,7 @@ typedef struct Resident {
         uint64_t blocked_usec;   /* since when its starts have had to wait for something that another node may have */
         uint64_t restore_usec;   /* after `virsh save`, it is not booted before this */
         uint64_t checked_lost_s; /* the loss after which its disks were found to be the newest */
+        bool is_held_back;       /* its last start has found an image that may be newer */
         uint64_t retry_usec;     /* its job has failed, and no other begins before this */
         uint64_t orphan_usec;    /* since when an unfinished migration has had no process here */
         uint64_t moved_usec;     /* when a migration took it away, until libvirt here has removed it */

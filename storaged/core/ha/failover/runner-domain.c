@@ -170,7 +170,8 @@ static bool has_guards_note(const Core *c, const char *uuid)
 }
 
 /* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
-static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, struct storaged_error *err)
+static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
+                          struct storaged_error *err)
 {
         AUTO(portable_deinit) Portable p = { 0 };
         AUTO_JSON *args = json_object_new_object();
@@ -181,10 +182,16 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, stru
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
                               .override = "set its state to disabled, and then to started" };
-        int r = job_ha_profile_read(j, g->id, &profile, err) ?: job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
+        int r = job_ha_profile_read(j, g->id, &profile, err);
 
-        if (str_eq(profile.last.node, job_get_core(j)->node)) /* libvirt notes a pivot in the definition */
+        /* libvirt notes a pivot in the definition. */
+        if (str_eq(profile.last.node, job_get_core(j)->node) || (record->lost_s == 0 && !profile.last.has_ended_unseen))
                 strlist_deinit(&profile.last.mirrors);
+        if (r < 0 || (!was_elsewhere && profile.last.mirrors.n == 0))
+                return r;
+        if (profile.last.has_ended_unseen)
+                known.override = "remove it from HA, and add it again";
+        r = job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
         known.has_guards_note = r >= 0 && has_guards_note(job_get_core(j), p.domain.uuid);
         known.was_taking_snapshot = profile.last.is_taking_snapshot;
         known.are_bases_idle =

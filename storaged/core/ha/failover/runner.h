@@ -40,8 +40,9 @@ struct HaRunner {
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
         /* Makes this node and the cluster agree on its definition and profile. `is_guarded` is its record's. */
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
-        /* It has last run on another node: fails if a start would lose writes. May be NULL. */
-        int (*check_recovery)(Job *j, const HaGuest *g, const HaRecord *record, struct storaged_error *err);
+        /* Fails if a start would lose writes. `was_elsewhere`: it has last run on another node. May be NULL. */
+        int (*check_recovery)(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
+                              struct storaged_error *err);
         /* NULL if a hook does that. `active`: the volumes that a takeover has just activated. */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);

@@ -46,6 +46,7 @@ static const JsonField profile_fields[] = {
         JSON_BOOL(HaProfile, last.has_idle_bases, "idle-bases"),
         JSON_STRING(HaProfile, last.node, "node"),
         JSON_BOOL(HaProfile, last.is_taking_snapshot, "taking-snapshot"),
+        JSON_BOOL(HaProfile, last.has_ended_unseen, "ended-unseen"),
         JSON_UINT(HaProfile, last.status_ns, "status-time"),
         JSON_STRINGS(HaProfile, last.mirrors, "mirrors"),
         JSON_STRINGS(HaProfile, last.scratch, "scratch"),

@@ -46,8 +46,9 @@ typedef struct HaLastRun {
         bool has_block_job;
         bool has_idle_bases; /* none was a commit */
         bool is_taking_snapshot;
-        StrList mirrors; /* pairs: a disk, and the image to which somebody else may have switched it */
-        char *node;      /* whose own definition shows whether that has happened */
+        bool has_ended_unseen; /* its last changes were not published, although its node was not lost */
+        StrList mirrors;       /* pairs: a disk, and the image to which somebody else may have switched it */
+        char *node;            /* whose own definition shows whether that has happened */
 } HaLastRun;
 
 /* What placement and the proofs know of a guest. Its owner writes this, and the definition, before it answers. */
