@@ -226,7 +226,11 @@ class Others(Faulty):
         self.at_each_step(lambda: self.kill_qemu(self.source), (0, 0, 1, 1, 1), reboots=(0, 1))
 
     def test_qemu_of_the_target(self):
-        self.at_each_step(lambda: self.kill_qemu(self.target), (1, 0, 0, 0, 1), reboots=(2, 3, 4))
+        def kill():
+            self.kill_qemu(self.target)
+            pid = pathlib.Path(self.libvirtds[self.target].top, "run/libvirt/qemu/web.pid")
+            wait_until(lambda: not pid.exists(), "libvirt has seen it end", PATIENCE)
+        self.at_each_step(kill, (1, 0, 0, 0, 1), reboots=(2, 3, 4))
 
     def test_either_stream_is_cut(self):
         for kind, which in (("secure", min), ("secure", max), ("insecure", min), ("insecure", max)):
