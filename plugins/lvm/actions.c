@@ -14,9 +14,11 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common-lvm/disk.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
@@ -451,6 +453,36 @@ static int identify_volume(Act *a)
                                                                        : 0;
 }
 
+/* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
+static void await_local_lock(const char *vg)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(closep)
+        int fd = str_printf(&path, "/run/lock/lvm/V_%s", vg) < 0 ? -EBADF : open(path, O_RDONLY | O_CLOEXEC);
+
+        if (fd >= 0)
+                (void) flock(fd, LOCK_EX);
+}
+
+/* It hangs for as long as multipath queues. It needs no report, and leaves errors to the change that follows. */
+static int await_luns(Act *a)
+{
+        AUTO(vg_record_deinit) VgRecord record = { 0 };
+
+        pin_read_sibling(&a->cmd.pin, a->l->vg, NULL, &record);
+        if (!record.has_locks)
+                await_local_lock(a->l->vg);
+        for (size_t i = 0; i < record.n_pvs; i++) {
+                char lun[WWID_SIZE];
+                MdaState ignored;
+
+                disk_get_lun(record.pvs[i].device, lun);
+                if (lun[0] && str_eq(lun, record.pvs[i].lun))
+                        (void) mda_read(record.pvs[i].device, &ignored);
+        }
+        return 0;
+}
+
 static int list_thin(Act *a)
 {
         return grow_list(a->l, &a->answer, a->err);
@@ -661,6 +693,7 @@ static const struct {
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "inode", identify_volume },
+        { "await-luns", await_luns },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
         { "protect-layers", protect_layers },
@@ -696,6 +729,7 @@ const struct storaged_action lvm_actions[] = {
         { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
         { "inode", "Show a number that identifies a volume under any name.", STORAGE | READ, p_volume },
+        { "await-luns", "Wait until the LUNs of the volume group answer.", STORAGE | READ, p_none },
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },

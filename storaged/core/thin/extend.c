@@ -120,6 +120,11 @@ int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object *
                             ret, err);
 }
 
+int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err)
+{
+        return job_thin_act(j, call, &(JobAction) { .action = ACTION_AWAIT_LUNS }, NULL, NULL, err);
+}
+
 typedef struct Extension {
         const ThinCall *call;
         ClusterLock *lock; /* or NULL */
@@ -192,6 +197,7 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         AUTO(freep) char *volid = NULL;
         int r = str_printf(&volid, "%s:%s", call->storage, call->volname) < 0 ? error_oom(err) : 0;
 
+        r = r ?: job_thin_await(j, call, err);
         r = r ?: job_lock_volume(j, volid, LOCK_STORAGE, wait_usec, &lock, err);
         r = r ?: job_read_lease(j, volid, &v, err);
         r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);

@@ -21,6 +21,8 @@ typedef struct ThinCall {
 /* Any action on this node. `lock`: the storage's, which the caller holds; or NULL. */
 int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
                  struct storaged_error *err);
+/* Comes before the storage's lock. */
+int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err);
 /* An action that only reads. `volname` may be NULL. */
 int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err);
 /* *ret: the size of this node's device afterwards. For a guest that may be less than `bytes`. */

@@ -97,7 +97,9 @@ static int check_lease(Loan *l)
 
 static int lock(Loan *l)
 {
-        return job_lock_volume(l->job, l->volid, LOCK_STORAGE, LOCK_WAIT_USEC, &l->lock, l->err) ?: check_lease(l);
+        int r = job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
+
+        return r ?: job_lock_volume(l->job, l->volid, LOCK_STORAGE, LOCK_WAIT_USEC, &l->lock, l->err) ?: check_lease(l);
 }
 
 static int act(Loan *l, const char *name, const char *key, const char *value, json_object **ret)

@@ -12,11 +12,13 @@
 #include "base/log.h"
 #include "core/config/traits.h"
 #include "core/job/task.h"
+#include "core/storage/action.h"
 #include "core/storage/twins.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
 
 #define ROLLBACK_WAIT_USEC (60 * USEC_PER_SEC)
+#define LUNS_WAIT_S 120 /* for operations without a timeout */
 #define POLL_USEC (500 * USEC_PER_MSEC)
 
 static bool has_files(const VolumeJob *v)
@@ -107,6 +109,19 @@ static int await_rollback(Job *j, VolumeJob *v, struct storaged_error *err)
         return r;
 }
 
+/* Not by the storage's status, whose report takes long on a large group. */
+static int await_luns(Job *j, const VolumeJob *v, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        const uint64_t usec = (v->op->timeout_s ?: LUNS_WAIT_S) * USEC_PER_SEC;
+
+        if (!s || !s->is_shared || !s->type || !type_find_action(s->type, ACTION_AWAIT_LUNS) ||
+            volume_op_has(v->op, OP_LEASED | OP_READS))
+                return 0;
+        return job_act_here(j, &(ActionCall) { s->type->name, ACTION_AWAIT_LUNS, v->storage, .timeout_usec = usec },
+                            NULL, err);
+}
+
 int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
@@ -118,6 +133,7 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
         if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
                 if (has_volume)
                         r = job_twins_update(j, v->storage, err);
+                r = r ?: await_luns(j, v, err);
                 r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
         }
         if (r < 0 || !has_volume)

@@ -5,6 +5,8 @@
 
 #define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
 #define STORAGE_LOCK_PREFIX "storage-"
+/* Before a group's lock: a node without paths would hang with it, and no thin disk could grow on any node. */
+#define ACTION_AWAIT_LUNS "await-luns"
 
 enum lock_scope {
         LOCK_RELEASE,    /* like the next, but a whole LUN stays free: only a new holder can clash with its other ids */

@@ -90,11 +90,12 @@ class Others(ThinCase):
 
     def test_storaged_finishes_an_extension_before_it_stops(self):
         marks = "ls /etc/pve/priv/storaged/vg-writers"
-        cluster.restart_storaged(self.lab, 1, f"--stop-timeout {PATIENCE}")  # its unit has that option
+        cluster.restart_storaged(self.lab, 1, f"--stop-timeout {PATIENCE}", "lvm.thin.locked=stop@1")  # its unit has that option
         guest = self.filler(209, 64, burst=8)
-        guest.start(1, "-S")
+        guest.start(1)
+        wait_until(lambda: self.on(1, "pgrep -r T storaged-worker > /run/stopped")[0] == 0, "an extension begins", PATIENCE, 1)
         self.run_on(1, "exec 3>> /run/lock/lvm/V_ibm; flock -s 3; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/locker")
-        guest.qmp("cont")
+        self.run_on(1, "pkill -CONT -F /run/stopped")
         wait_until(lambda: self.run_on(2, marks), "lvextend waits for its lock", PATIENCE, 1)
         self.run_on(1, ": > /run/storaged.log; pkill -F /run/storaged.pid; until grep -q stopping /run/storaged.log; do sleep 0.2; done;"
                        "pkill -F /run/locker; pidwait -F /run/storaged.pid || true")

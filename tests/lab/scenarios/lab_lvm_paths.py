@@ -1,0 +1,83 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A shared volume group while multipath holds one node's I/O back."""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import main, wait_until
+from labthin import PATIENCE, Filler, ThinCase
+from labkit import san
+
+
+class Paths(ThinCase):
+    KIND = "lp"
+    UP = ("--nodes", "2", "--luns", "3", "--size", "1024", "--lock", "none", "--cluster", "--storaged")
+
+    def wait_for(self, script):
+        wait_until(lambda: self.on(1, script)[0] == 0, script, PATIENCE, 0.5)
+
+    def begin(self, command):
+        self.run_on(1, f"rm -f /run/result; setsid sh -c '{command}; echo $? > /run/result' > /run/said 2>&1 < /dev/null &")
+
+    def finish(self):
+        self.wait_for("test -s /run/result")
+        self.assertEqual(self.run_on(1, "cat /run/result"), "0", self.run_on(1, "cat /run/said"))
+
+    @contextlib.contextmanager
+    def without_paths(self):
+        self.run_on(1, "f=/etc/multipath.conf; grep -q 'retry queue' $f ||"
+                       " { sed -i 's/no_path_retry .*/no_path_retry queue/' $f; multipathd reconfigure; }")
+        self.wait_for("test $(multipathd show maps raw format %Q | sort -u) = on")
+        for fabric in 2, 3:
+            self.fault("path-down", 1, fabric)
+        try:
+            yield
+        finally:
+            for fabric in 2, 3:
+                self.fault("path-up", 1, fabric)
+            san.wait_paths(self.lab, 1, 4)
+
+    def hangs_without_the_lock(self):
+        san.wait_paths(self.lab, 1, 0)
+        self.wait_for("pgrep -r D storaged-worker")
+        self.assertNotIn("storage-ibm", self.run_on(2, "ls /etc/pve/priv/lock"))
+
+    def test_a_change_waits_for_paths_without_the_lock(self):
+        with self.without_paths():
+            self.begin('pvesm alloc ibm 301 "" 8M --format raw')
+            self.hangs_without_the_lock()
+        self.finish()
+
+    def test_a_change_waits_for_a_pager_without_the_lock(self):
+        self.run_on(1, "lvcreate -qy -an -Zn -n paged -L 4M ibm")
+        self.run_on(1, "setsid sh -c '{ head -c 65536 /dev/zero; lvdisplay ibm; } | sleep 9999 & echo $! > /run/pager'"
+                       " > /dev/null 2>&1 < /dev/null")
+        try:
+            self.wait_for("grep \"FLOCK.* $(pidof lvdisplay) .*:$(stat -c %i /run/lock/lvm/V_ibm) \" /proc/locks")
+            self.begin('pvesm alloc ibm 307 "" 8M --format raw')
+            self.wait_for("grep -e '-> FLOCK' /proc/locks")
+            self.assertNotIn("storage-ibm", self.run_on(2, "ls /etc/pve/priv/lock"))
+            self.alloc(2, 308)
+        finally:
+            self.run_on(1, "pkill -F /run/pager")
+        self.finish()
+
+    def test_growth_waits_for_paths_without_the_lock(self):
+        sick, healthy = self.filler(302, 32, burst=8), Filler(self, self.alloc(2, 303, "1T"), 48, burst=8)
+        self.run_on(2, f"pvesm activate {healthy.volume}")
+        self.restart(1, "thin.wanted=stop@1")
+        sick.start(1)
+        self.wait_for("pgrep -r T -x storaged")
+        with self.without_paths():
+            self.run_on(1, "pkill -CONT -F /run/storaged.pid")
+            self.hangs_without_the_lock()
+            healthy.start(2)
+            healthy.wait_done()
+        healthy.finish()
+        sick.finish()
+
+
+if __name__ == "__main__":
+    main()
