@@ -10,7 +10,7 @@
  * write at the same time and destroy the group. A new handle takes 2 ms.
  *
  * All commands use the same settings: only the devices of the VG (regardless of the devices that the host's own LVM may
- * use), no hints, no device list from udev, no suspended devices, no metadata backups on this node. We pass them with
+ * use), no hints, no device list from udev, no monitoring, no metadata backups on this node. We pass them with
  * --config, so that the host's lvm.conf still applies to everything else. We don't use `--devices`, because then the
  * library crashes at the next command (2.03.16). By default LVM checks every name below /dev before each command; if
  * all devices of the VG are device-mapper maps, we limit that to those.
@@ -186,9 +186,8 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
                 *ret = TAKE(line);
                 return 0;
         }
-        (void) fprintf(f,
-                       " --config 'devices { hints=\"none\" obtain_device_list_from_udev=0 ignore_suspended_devices=1 "
-                       "preferred_names=[\"^/dev/mapper/\"] scan_lvs=0 use_devicesfile=0");
+        (void) fprintf(f, " --config 'devices { hints=\"none\" obtain_device_list_from_udev=0 "
+                          "preferred_names=[\"^/dev/mapper/\"] scan_lvs=0 use_devicesfile=0");
         if (c->filter)
                 (void) fprintf(f, " filter=[%s]", c->filter);
         if (c->is_mapped)
@@ -207,7 +206,7 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
 }
 
 /* *ret: LVM's exit status. -EIO: LVM could not be started. */
-static int run_line(const LvmCmd *c, const char *line, int *ret)
+static int run_line(const char *line, int *ret)
 {
         void *handle;
 
@@ -215,8 +214,10 @@ static int run_line(const LvmCmd *c, const char *line, int *ret)
         handle = lvm2_init();
         if (!handle)
                 return -EIO;
-        if (!c->is_hosts) /* else LVM would treat us like dmeventd, which has its own devices file */
-                lvm2_disable_dmeventd_monitoring(handle);
+        /*
+         * Never lvm2_disable_dmeventd_monitoring(): from then on this process would skip suspended devices. multipathd
+         * suspends a map for each new path, and a change would mark that LUN as missing for all nodes.
+         */
         *ret = lvm2_run(handle, line);
         lvm2_exit(handle);
         return 0;
@@ -262,7 +263,7 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
                 return r;
         assert(!current); /* liblvm2cmd runs one command at a time */
         current = a;
-        r = run_line(c, line, &status);
+        r = run_line(line, &status);
         current = NULL;
         if (r < 0)
                 return error_set(

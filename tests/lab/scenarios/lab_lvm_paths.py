@@ -78,6 +78,20 @@ class Paths(ThinCase):
         healthy.finish()
         sick.finish()
 
+    def test_a_map_that_is_being_reloaded_is_not_missing(self):
+        volume = self.alloc(1, 304)
+        self.run_on(1, f"pvesm snapshot add {volume} daily")
+        self.on_lun(1, (1, 2), f"pvesm vg extend {san.wwid(2)} --vgname ibm")
+        self.run_on(1, f"lvcreate -qy -an -Zn -n vm-305-disk-0 -L 8M ibm {san.device(2)}")
+        self.restart(1, "lvm.free.removed=stop@1")
+        self.begin(f"pvesm free {volume}")
+        self.wait_for("pgrep -r T storaged-worker > /run/stopped")
+        self.run_on(1, f"dmsetup suspend --noflush --nolockfs {san.device(2)}; pkill -CONT -F /run/stopped")
+        self.wait_for(f"test -s /run/result || ls -l /proc/$(cat /run/stopped)/fd | grep -w $(realpath {san.device(2)})")
+        self.run_on(1, f"dmsetup resume {san.device(2)}")
+        self.finish()
+        self.run_on(2, "pvesm activate ibm:vm-305-disk-0")
+
 
 if __name__ == "__main__":
     main()
