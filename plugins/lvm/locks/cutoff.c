@@ -101,11 +101,8 @@ static void map_tell(const Map *m, const char *message)
                 (void) dm_task_run(t); /* may fail if the map was removed meanwhile */
 }
 
-static void add_map(CutOff *c, uint64_t device)
+static void add_map(CutOff *c, Map m)
 {
-        Map m = { .major = (uint32_t) (device >> 8 & 0xfff),
-                  .minor = (uint32_t) ((device & 0xff) | (device >> 12 & 0xfff00)) };
-
         for (size_t i = 0; i < c->n_maps; i++)
                 if (c->maps[i].major == m.major && c->maps[i].minor == m.minor)
                         return;
@@ -115,15 +112,31 @@ static void add_map(CutOff *c, uint64_t device)
         map_tell(&m, FAILS);
 }
 
+/* A partition, LUKS or a layer of LVM may lie in between. */
+static void add_maps_below(CutOff *c, Map above)
+{
+        AUTO(dm_task_destroyp) struct dm_task *t = map_task(DM_DEVICE_DEPS, &above);
+        const struct dm_deps *deps = t && dm_task_run(t) ? dm_task_get_deps(t) : NULL;
+        struct dm_info info;
+
+        if (!deps || !dm_task_get_info(t, &info) || !info.exists)
+                return;
+        for (uint32_t i = 0; i < deps->count; i++) {
+                uint64_t device = deps->device[i];
+                Map m = { .major = (uint32_t) (device >> 8 & 0xfff),
+                          .minor = (uint32_t) ((device & 0xff) | (device >> 12 & 0xfff00)) };
+
+                if (m.major != above.major) /* a disk */
+                        continue;
+                add_map(c, m);
+                add_maps_below(c, m);
+        }
+}
+
 static int stop_queueing(void *userdata, const char *lv, const DmDevice *d)
 {
-        Map self = { .major = d->major, .minor = d->minor };
-        AUTO(dm_task_destroyp) struct dm_task *t = map_task(DM_DEVICE_DEPS, &self);
-        const struct dm_deps *deps = t && dm_task_run(t) ? dm_task_get_deps(t) : NULL;
-
         (void) lv;
-        for (uint32_t i = 0; deps && i < deps->count; i++)
-                add_map(userdata, deps->device[i]);
+        add_maps_below(userdata, (Map) { .major = d->major, .minor = d->minor });
         return 0;
 }
 

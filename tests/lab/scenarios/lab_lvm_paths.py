@@ -92,6 +92,15 @@ class Paths(ThinCase):
         self.finish()
         self.run_on(2, "pvesm activate ibm:vm-305-disk-0")
 
+    def test_the_cut_off_reaches_a_map_below_a_partition(self):
+        self.run_on(1, f"dmsetup create {san.wwid(3)}p1 --uuid part1-mpath-{san.wwid(3)} --table '0 204800 linear {san.device(3)} 2048';"
+                       f"vgcreate -q old {san.device(3)}p1; lvcreate -qy -n vm-306-disk-0 -L 8M old; udevadm settle")
+        with self.without_paths():
+            self.begin("! dd if=/dev/zero of=/dev/old/vm-306-disk-0 bs=4k count=1 oflag=direct")
+            san.wait_paths(self.lab, 1, 0)
+            self.run_on(1, f"timeout {PATIENCE // 3} /build/storaged-cut-off old")
+            self.finish()
+
 
 if __name__ == "__main__":
     main()
