@@ -36,8 +36,8 @@ int pool_map_read(Admin *a, PoolMap *ret, STORAGED_ERR);
 void pool_map_deinit(PoolMap *m);
 /* A pool of `osd dump`, borrowed; NULL, with `err` filled, if there is none of that name. */
 json_object *pool_find(const Admin *a, const PoolMap *m, const char *name, STORAGED_ERR);
-/* The number of objects in the pool. */
 json_object *pool_usage(const PoolMap *m, const char *name);
+/* The number of objects in the pool. */
 uint64_t pool_count_objects(const PoolMap *m, const char *name);
 /* The number of its applications; *ret_first (may be NULL): one of them, borrowed. */
 size_t pool_applications(json_object *pool, const char **ret_first);
