@@ -517,7 +517,7 @@ static bool is_open_on_lun(json_object *volume, const char *wwid)
         return false;
 }
 
-/* pvmove changes only the devices of its own node. LVM sees those. */
+/* pvmove changes only the devices of its own node. LVM sees those, and never moves sanlock's leases. */
 static int check_lun_is_left(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -530,7 +530,7 @@ static int check_lun_is_left(Job *j, Vg *v, struct storaged_error *err)
                         return error_set(err, -EAGAIN, "node %s can't tell which volumes of \"%s\" are active: %.700s",
                                          one->node, v->name, one->err.text);
                 JSON_EACH (volume, json_get(one->data, "active"))
-                        if (is_open_on_lun(volume, v->wwid))
+                        if (!str_eq(json_get_string(volume, "lv"), "lvmlock") && is_open_on_lun(volume, v->wwid))
                                 return error_set(err, -EBUSY,
                                                  "node %s uses volume %s on LUN %s; if pvmove has moved it on another "
                                                  "node, back its guest up before you stop it",
