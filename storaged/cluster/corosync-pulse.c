@@ -185,9 +185,13 @@ static void on_channel_members(cpg_handle_t h, const struct cpg_name *group, con
                                size_t n_members, const struct cpg_address *left, size_t n_left,
                                const struct cpg_address *joined, size_t n_joined)
 {
-        (void) group, (void) members, (void) n_members, (void) left, (void) n_left, (void) joined;
-        if (n_joined > 0)
-                pass_on(h, PULSE_JOINED, sizeof(PULSE_JOINED) - 1);
+        bool is_gap = n_joined > 0;
+
+        (void) group, (void) members, (void) n_members, (void) joined;
+        for (size_t i = 0; i < n_left; i++)
+                is_gap |= left[i].reason != CPG_REASON_NODEDOWN;
+        if (is_gap)
+                pass_on(h, PULSE_GAP, sizeof(PULSE_GAP) - 1);
 }
 
 static bool relay(Sender *s, char *buffer)

@@ -28,11 +28,11 @@ typedef void (*pulse_fn)(void *userdata, const PulseBeat *beat);
 int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata);
 Pulse *pulse_free(Pulse *p);
 
-#define PULSE_JOINED "\n"
+#define PULSE_GAP "\n"
 #define PULSE_MESSAGE_MAX (128u << 10)
 
 /*
  * A socket, or -errno. Each packet that is sent to it arrives at those of all nodes, this one included, unless the
- * cluster is split. PULSE_JOINED arrives when one of them has joined, and may have missed some.
+ * cluster is split. PULSE_GAP arrives when one of them has joined, or has ended while its node lives on.
  */
 int pulse_open_channel(void);

@@ -90,6 +90,7 @@ class HaNode(FsNode):
     def lose_power(self):
         with self.power:
             if self.is_on:
+                self.stop_network()  # the others must not see its processes end one by one
                 self.guard.kill()
                 self.guard.wait()
                 super().lose_power()

@@ -121,7 +121,7 @@ void guard_notes_tick(Guard *g)
 static void take_note(Guard *g, const char *text)
 {
         AUTO(guard_note_deinit) GuardNote note = { 0 };
-        AUTO(freep) char *file = NULL;
+        AUTO(freep) char *file = NULL, *mark = NULL;
         AUTO_JSON *o = NULL;
         int r;
 
@@ -133,8 +133,23 @@ static void take_note(Guard *g, const char *text)
                     ha_guard_ends_hold(&g->rules, guest->held_usec, true, now_usec()))
                         guard_release(g, guest);
         r = str_printf(&file, GUARD_NOTE, note.domain.uuid) ?: guard_write(g, file, text);
+        if (r >= 0)
+                r = str_printf(&mark, "%s" GUARD_CURRENT, file) ?: guard_write(g, mark, "");
         if (r < 0)
                 log_warning("can't note the disks of guest %s: %s", note.domain.uuid, strerror(-r));
+}
+
+/* The guests of a guard that has ended can switch images unseen. All guards that still run repeat their notes. */
+static void doubt_notes(const Guard *g)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+
+        if (str_printf(&dir, "%s" GUARD_DIRECTORY, g->root) >= 0)
+                (void) fs_list_dir(dir, &files);
+        VEC_EACH (file, &files)
+                if (str_ends_with(*file, GUARD_CURRENT))
+                        (void) unlinkat(g->directory, *file, 0);
 }
 
 static int on_packet(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -145,10 +160,11 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
 
         (void) source, (void) events;
         text[len > 0 ? len : 0] = '\0';
-        if (!str_eq(text, PULSE_JOINED)) {
+        if (!str_eq(text, PULSE_GAP)) {
                 take_note(g, text);
                 return 0;
         }
+        doubt_notes(g);
         VEC_EACH (guest, &g->state.guests)
                 guest->disks = 0;
         guard_notes_scan(g);

@@ -12,6 +12,7 @@
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
 #define GUARD_PULSE GUARD_DIRECTORY "/pulse" /* HaGuard.pulse_usec */
 #define GUARD_NOTE "disks-%s.json"           /* in that directory, for each UUID */
+#define GUARD_CURRENT ".current"             /* after the name of a note: its sender has not been seen to end */
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
 /* A guest is a process, or a whole control group. */

@@ -601,13 +601,31 @@ class Libvirt(LibvirtCase):
 
     def test_a_backup_of_equal_size_is_not_taken_for_a_copy(self):
         self.add()
-        self.wait_noted(self.disk)
+        self.wait_notes_current(True)
         self.wait_reported()
         self.wait_for_beats()
         self.n1.wait_unlocked()
         self.n1.lose_power()
         (self.images / "backup.img").write_bytes(bytes(1 << 20))
         self.wait_not_held_back()
+
+    def wait_notes_current(self, are_current):
+        self.wait(lambda: all(any(Path(n.root, "run/storaged-guard").glob("disks-*.current")) == are_current for n in (self.n2, self.n3)),
+                  "the other guards have noticed")
+
+    def test_the_note_of_a_dead_guard_does_not_rule_out_a_copy(self):
+        self.add()
+        self.wait_notes_current(True)
+        self.wait_for_beats()
+        self.n1.wait_unlocked()
+        self.n1.guard.kill()
+        self.wait_notes_current(False)
+        self.n1.stop_network()
+        copy = self.images / "new.raw"
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait", "--pivot")
+        self.wait(lambda: self.resets, "n1 is reset")
+        self.wait(lambda: "last writes" in self.ha("status").out or self.n2.runs("web") or self.n3.runs("web"), "HA has decided")
+        self.assertIn(f"{copy} may have its last writes", self.ha("status").out)
 
     def test_a_disk_under_a_second_mount_is_not_taken_for_a_copy(self):
         self.add_storage("other")
@@ -624,7 +642,7 @@ class Libvirt(LibvirtCase):
         self.wait_not_held_back()
 
     def wait_noted(self, text):
-        self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*"))
+        self.wait(lambda: all(any(text in note.read_text() for note in Path(n.root, "run/storaged-guard").glob("disks-*.json"))
                               for n in self.nodes), "all guards know of " + text)
 
     def add_and_silence_n1(self):

@@ -164,9 +164,10 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
 
 static bool has_guards_note(const Core *c, const char *uuid)
 {
-        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        AUTO(freep) char *mark = NULL;
 
-        return !ha_has_older_node(c) && guard_note_read(c->paths.root, uuid, &note, NULL) >= 0 && note.status_ns > 0;
+        return !ha_has_older_node(c) && str_printf(&mark, GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid) >= 0 &&
+               inventory_has_file(c, mark);
 }
 
 /* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
