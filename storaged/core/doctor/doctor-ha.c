@@ -3,7 +3,10 @@
 #include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
+#include "core/fencing/power.h"
+#include "core/guest/inventory.h"
 #include "core/ha/failover/outlook.h"
+#include "core/ha/store/fenceable.h"
 #include "core/ha/store/store.h"
 #include "wire/json-rows.h"
 
@@ -60,10 +63,26 @@ static int report_outlook(Doctor *d, struct storaged_error *err)
         return r;
 }
 
+static int report_softdog(Doctor *d, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList switched = STRLIST_INIT;
+        int r;
+
+        if (!ha_depends_on_reset(d->core) || !inventory_has_file(d->core, "/sys/module/softdog"))
+                return 0;
+        r = job_power_list_nodes(d->job, &switched, err);
+        if (r >= 0 && !strlist_has(&switched, d->core->node))
+                doctor_row(d, "warning", "HA_WEAK_WATCHDOG", d->core->node,
+                           "replace softdog with a hardware watchdog, or run pvesm fence-device add",
+                           "softdog can hang with the kernel, and a storage can't fence this node: a disk could get "
+                           "two writers");
+        return r;
+}
+
 void check_ha(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (ha_is_used(d->core) && report_outlook(d, &err) < 0)
+        if (ha_is_used(d->core) && (report_outlook(d, &err) < 0 || report_softdog(d, &err) < 0))
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
 }

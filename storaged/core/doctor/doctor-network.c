@@ -9,6 +9,7 @@
 #include "core/doctor/doctor.h"
 #include "core/fencing/follow-up.h"
 #include "core/guest/domain.h"
+#include "core/ha/store/fenceable.h"
 #include "core/ha/store/store.h"
 #include "core/job/thread.h"
 #include "core/members/files.h"
@@ -17,7 +18,6 @@
 #include "core/pve/host.h"
 #include "wire/json.h"
 #include "wire/network.h"
-#include "wire/protocol/guard-protocol.h"
 
 #define DLM_PORT 21064
 #define MIGRATION_PORT 60000 /* the first that storaged-relay tries */
@@ -157,15 +157,12 @@ static json_object *read_pve_file(Doctor *d, const char *name)
 
 static bool is_reset_by_split(Doctor *d)
 {
-        AUTO(guard_state_deinit) GuardState guard = { 0 };
         AUTO_JSON *agent = NULL;
         char name[320];
 
         (void) snprintf(name, sizeof(name), "nodes/%s/lrm_status", d->core->node);
         agent = read_pve_file(d, name);
-        return str_eq(json_get_string(agent, "state"), "active") ||
-               (guard_state_read(d->core->paths.root, &guard, NULL) >= 0 && guard.timeout_s > 0 &&
-                !guard.can_be_fenced);
+        return str_eq(json_get_string(agent, "state"), "active") || ha_depends_on_reset(d->core);
 }
 
 static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link, bool is_reset)
@@ -178,7 +175,7 @@ static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link
                 doctor_row(d, "warning", "LINK_SHARED", "dlm", remedy,
                            "DLM depends on Corosync's only link: if its switch reboots, so do the nodes");
         else if (is_reset)
-                doctor_row(d, "info", "LINK_SHARED", "ha", remedy,
+                doctor_row(d, ha_is_used(d->core) ? "warning" : "info", "LINK_SHARED", "ha", remedy,
                            "HA depends on Corosync's only link: if its switch reboots, the watchdog resets this node");
         if (migrates_on_link)
                 doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");

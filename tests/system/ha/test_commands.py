@@ -129,6 +129,12 @@ class Commands(HaCase):
         self.assertEqual(list(self.doctor()), ["HA_READY"])
 
     def meet_later_hazards(self):
+        softdog = Path(self.n1.root, "sys/module/softdog")
+        softdog.mkdir(parents=True)
+        rows = self.as_printed("doctor --all", "--output-format", "json", check=False).json
+        self.assertLessEqual({("HA_WEAK_WATCHDOG", "n1"), ("LINK_SHARED", "ha")},
+                             {(row["code"], row.get("object")) for row in rows if row["severity"] == "warning"})
+        softdog.rmdir()
         sign = Path(self.n2.root, "run/systemd/units/invocation:pacemaker.service")
         sign.parent.mkdir(parents=True)
         sign.touch()

@@ -32,3 +32,10 @@ int job_fenceable_check(Job *j, const char *storage, struct storaged_error *err)
                 return r;
         return job_guard_set_fenceable(j, false, err);
 }
+
+bool ha_depends_on_reset(const Core *c)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+
+        return guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.timeout_s > 0 && !guard.can_be_fenced;
+}

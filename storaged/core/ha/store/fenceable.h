@@ -12,3 +12,5 @@
 
 /* After this node has entered a lease on the storage, and before it uses the volume. Does nothing without HA. */
 int job_fenceable_check(Job *j, const char *storage, struct storaged_error *err);
+/* Whether this node's watchdog is armed, and only its reset would end the node's writes to some storage. */
+bool ha_depends_on_reset(const Core *c);
