@@ -8,6 +8,7 @@
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
 #include "core/fencing/follow-up.h"
+#include "core/fencing/roster.h"
 #include "core/guest/domain.h"
 #include "core/ha/store/fenceable.h"
 #include "core/ha/store/store.h"
@@ -51,14 +52,14 @@ static int add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
         return VEC_PUSH(&k->all, one) < 0 ? -ENOMEM : strlist_adds(&k->nodes, m->name);
 }
 
-static int add_migration_knock(Knocks *k, const Core *c, const Member *m, const StrList *networks)
+static int add_migration_knock(Knocks *k, const Roster *roster, const Member *m, const StrList *networks)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         int r;
 
         if (networks->n == 0 || networks_have(networks, m->ip))
                 return add_knock(k, m, m->ip, MIGRATION_PORT);
-        r = strlist_split(&addresses, json_get_string(json_get(c->node_records, m->name), "addresses") ?: "", ",");
+        r = strlist_split(&addresses, roster_get_text(roster, m->name, "addresses") ?: "", ",");
         VEC_EACH (ip, &addresses)
                 if (networks_have(networks, *ip))
                         return add_knock(k, m, *ip, MIGRATION_PORT);
@@ -71,16 +72,19 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
         bool has_dlm = member_file_exists(c, "/sys/kernel/dlm");
         unsigned port = c->links ? links_get_port(c->links) : 0;
         AUTO(knocks_deinit) Knocks k = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = migration_networks->n > 0 ? job_roster_load(d->job, &roster, err) : 0;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r;
 
+        if (r < 0)
+                return r;
         for (const Member *m = members; m < members + n; m++) {
                 if (!m->is_online || m->is_local)
                         continue;
                 if ((port > 0 && add_knock(&k, m, m->ip, port) < 0) ||
                     (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0) ||
-                    (domain_has_hook(c) && add_migration_knock(&k, c, m, migration_networks) < 0))
+                    (domain_has_hook(c) && add_migration_knock(&k, &roster, m, migration_networks) < 0))
                         return error_oom(err);
         }
         r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;
