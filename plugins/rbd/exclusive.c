@@ -108,7 +108,7 @@ int rbdstore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_
         STORE_WATCH(s, "activate '%s'", vol->name);
         r = store_open(s, err);
         if (r >= 0)
-                r = image_open_whole(s, vol->name, snap, IMAGE_READ, &image, err);
+                r = image_open_whole(s, vol->name, snap, IMAGE_START, &image, err);
         if (vol->vmid == 0) /* named by hand: its guest may be arriving from a node that takes no lease for it */
                 return r;
         if (r >= 0 && !snap && mode == STORAGED_ACTIVATION_EXCLUSIVE)

@@ -53,7 +53,7 @@ int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode 
 
         /* These are dozens of requests in a row, and busy OSDs are slow. Each request keeps its own timeout. */
         ceph_watch_extend(&s->cluster.watch, CEPH_NOTIFY_MS);
-        r = mode == IMAGE_READ ? rbd_open_read_only(s->io, name, &image, snap) : rbd_open(s->io, name, &image, snap);
+        r = mode == IMAGE_WRITE ? rbd_open(s->io, name, &image, snap) : rbd_open_read_only(s->io, name, &image, snap);
         if (r == -ENOENT && snap && image_exists(s, name, NULL) == 1)
                 return error_set_param(err, r, "snapshot", "storage '%s': volume '%s' has no snapshot '%s'",
                                        s->cluster.storage, name, snap);

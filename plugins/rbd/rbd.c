@@ -8,6 +8,7 @@
  */
 #include <ctype.h>
 #include <errno.h>
+#include <semaphore.h>
 #include <stdlib.h>
 
 #include "common-ceph/ceph-degraded.h"
@@ -18,6 +19,9 @@
 #include "rbd/admin.h"
 #include "rbd/krbd.h"
 #include "rbd/store.h"
+
+#define PROBES_MAX 32
+#define PROBE_PAUSE_MS 50
 
 /* --- lifecycle */
 
@@ -89,13 +93,64 @@ static int rbdstore_start(const struct storaged_host *host, const struct storage
 
 /* --- the storage */
 
-/* Reads any object, whether it exists or not, to check that an OSD answers. */
+typedef struct Probes {
+        rados_completion_t items[PROBES_MAX];
+        size_t n;
+        sem_t ended;
+} Probes;
+
+static void on_probe_ended(rados_completion_t probe, void *ended)
+{
+        (void) probe;
+        (void) sem_post(ended);
+}
+
+static int probes_add(Probes *p, rados_ioctx_t io)
+{
+        char object[48] = "rbd_directory";
+        int r = rados_aio_create_completion2(&p->ended, on_probe_ended, &p->items[p->n]);
+
+        if (r < 0)
+                return r;
+        if (p->n > 0)
+                (void) snprintf(object, sizeof(object), "rbd_directory.%zu", p->n);
+        r = rados_aio_stat(io, object, p->items[p->n], NULL, NULL);
+        if (r < 0)
+                rados_aio_release(p->items[p->n]);
+        else
+                p->n++;
+        return r;
+}
+
+/* Whether one has ended, by an answer or by its timeout. */
+static bool probes_wait(Probes *p)
+{
+        const uint64_t ms = ceph_now_ms() + PROBE_PAUSE_MS;
+        const struct timespec until = { (time_t) (ms / 1000), (long) (ms % 1000) * 1000000 };
+
+        return sem_clockwait(&p->ended, CLOCK_MONOTONIC, &until) == 0;
+}
+
+/* Checks that any OSD answers, by asking for more and more objects, which need not exist. Guests may not need the
+ * others. */
 static int ask_osd(RbdStore *s, STORAGED_ERR)
 {
-        uint64_t size;
-        time_t mtime;
-        int r = rados_stat(s->io, "rbd_directory", &size, &mtime);
+        Probes p = { 0 };
+        int r;
 
+        (void) sem_init(&p.ended, 0, 0);
+        do
+                r = p.n < PROBES_MAX ? probes_add(&p, s->io) : 0;
+        while (r >= 0 && !probes_wait(&p));
+        for (size_t i = 0; i < p.n; i++) {
+                if (rados_aio_is_complete(p.items[i]))
+                        r = rados_aio_get_return_value(p.items[i]);
+                else
+                        (void) rados_aio_cancel(s->io, p.items[i]);
+                (void) rados_aio_wait_for_complete_and_cb(p.items[i]);
+                rados_aio_release(p.items[i]);
+        }
+        (void) sem_destroy(&p.ended);
         return r < 0 && r != -ENOENT ? ceph_fail(&s->cluster, r, err, "read pool '%s'", s->pool) : 0;
 }
 

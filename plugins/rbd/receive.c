@@ -18,12 +18,25 @@
 #include "rbd/watchers.h"
 
 #define NOTES "rbd_storaged_imports" /* an object that maps the image's id to the snapshot */
+#define FLAG "storaged.noted"        /* an attribute of the header of an image that may have a note */
 #define NOTES_MAX 1000u
 #define ID_MAX 128
 #define ROLLBACK_PREFIX "@"
 #define DEAD_CLIENT_S 45 /* Ceph drops it after 30 s */
 
 /* --- notes */
+
+typedef struct HeaderName {
+        char text[ID_MAX + 16];
+} HeaderName;
+
+static HeaderName header_of(const char *id)
+{
+        HeaderName name;
+
+        (void) snprintf(name.text, sizeof(name.text), "rbd_header.%s", id);
+        return name;
+}
 
 static int note_set(RbdStore *s, const char *id, const char *prefix, const char *snap)
 {
@@ -38,7 +51,9 @@ static int note_set(RbdStore *s, const char *id, const char *prefix, const char 
         if (!op)
                 return r;
         rados_write_op_omap_set(op, keys, values, lengths, 1);
-        r = rados_write_op_operate(op, s->io, NOTES, NULL, 0);
+        r = rados_setxattr(s->io, header_of(id).text, FLAG, "1", 1);
+        if (r >= 0)
+                r = rados_write_op_operate(op, s->io, NOTES, NULL, 0);
         rados_release_write_op(op);
         return r;
 }
@@ -61,6 +76,8 @@ static int note_remove(RbdStore *s, const char *id)
         rados_write_op_omap_rm_keys(op, keys, 1);
         r = rados_write_op_operate(op, s->io, NOTES, NULL, 0);
         rados_release_write_op(op);
+        if (r >= 0)
+                (void) rados_rmxattr(s->io, header_of(id).text, FLAG); /* if it stays, starts need the notes */
         return r == -ENOENT ? 0 : r;
 }
 
@@ -310,30 +327,44 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
         return r;
 }
 
+/* Whether its header rules out a note. 0.3.0 sets no flag, but its import needs a snapshot, and dies with the lock. */
+static bool looks_whole(RbdStore *s, rbd_image_t image, const char *name)
+{
+        AUTO(strlist_deinit) StrList lockers = STRLIST_INIT;
+        AUTO(watchers_deinit) Watchers writers = { 0 };
+        AUTO(snap_list_deinit) SnapList snaps = { 0 };
+        char id[ID_MAX] = "", flag;
+
+        if (rbd_get_id(image, id, sizeof(id)) < 0 ||
+            rados_getxattr(s->io, header_of(id).text, FLAG, &flag, 1) != -ENODATA ||
+            image_snapshots(s, image, name, &snaps, NULL) < 0 || watchers_list_lockers(image, &lockers) < 0)
+                return false;
+        return snaps.n == 0 || lockers.n == 0 || (watchers_read_writers(s->io, image, &writers) >= 0 && writers.n > 0);
+}
+
 int image_open_whole(RbdStore *s, const char *name, const char *snap, enum image_mode mode, rbd_image_t *ret,
                      STORAGED_ERR)
 {
         AUTO(image_closep) rbd_image_t image = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
         Note note = { 0 };
         int r = image_open(s, name, snap, mode, &image, err);
 
         if (r < 0)
                 return r;
-        r = note_of_image(s, image, name, &note, err);
-        if (r < 0)
-                return r;
+        r = note_of_image(s, image, name, &note, &why);
+        if (r < 0 && !(r == -ETIMEDOUT && mode == IMAGE_START && looks_whole(s, image, name)))
+                return error_set_param(err, r, why.param, "%s", why.text);
         if (r > 0) {
-                struct storaged_error why = STORAGED_ERROR_INIT;
-
                 image_closep(&image);
                 image = NULL;
                 r = settle(s, &note, &why);
                 if (r < 0 && !(snap && r == -EUCLEAN)) /* its snapshots are intact */
                         return error_set_param(err, r, why.param, "%s", why.text);
                 r = image_open(s, name, snap, mode, &image, err);
+                if (r < 0)
+                        return r;
         }
-        if (r < 0)
-                return r;
         *ret = TAKE(image);
         return 0;
 }

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#define NAMESPACE_S 1 /* it leaves the status time to ask other OSDs */
+
 const char *store_place(const RbdStore *s, char *buf, size_t size)
 {
         (void) snprintf(buf, size, s->namespace ? "pool '%.100s', namespace '%.100s'" : "pool '%.100s'", s->pool,
@@ -12,12 +14,19 @@ const char *store_place(const RbdStore *s, char *buf, size_t size)
         return buf;
 }
 
-/* Checks that the namespace exists: an administrator has to create it. */
-static int enter_namespace(RbdStore *s, rados_ioctx_t io, STORAGED_ERR)
+/* An administrator has to create it. Guests don't need the object that tells, so without an answer the next call asks.
+ */
+static int check_namespace(RbdStore *s, STORAGED_ERR)
 {
         bool exists = false;
-        int r = rbd_namespace_exists(io, s->namespace, &exists);
+        int r;
 
+        ceph_cluster_set_timeout(&s->cluster, "rados_osd_op_timeout", NAMESPACE_S);
+        r = rbd_namespace_exists(s->io, s->namespace, &exists);
+        ceph_cluster_set_timeout(&s->cluster, "rados_osd_op_timeout",
+                                 s->cluster.is_streaming ? CEPH_OSD_STREAM_S : CEPH_OSD_OP_S);
+        if (r == -ETIMEDOUT)
+                return 0;
         if (r < 0)
                 return ceph_fail(&s->cluster, r, err, "check for namespace '%s' in pool '%s'", s->namespace, s->pool);
         if (!exists)
@@ -25,14 +34,13 @@ static int enter_namespace(RbdStore *s, rados_ioctx_t io, STORAGED_ERR)
                         err, -ENOENT, "namespace",
                         "storage '%s': pool '%s' has no namespace '%s'; create it with `rbd namespace create %s/%s`",
                         s->cluster.storage, s->pool, s->namespace, s->pool, s->namespace);
-        rados_ioctx_set_namespace(io, s->namespace);
+        s->is_namespace_found = true;
         return 0;
 }
 
 /* An io context belongs to its connection, so a client that was fenced needs a new one of both. */
 int store_open(RbdStore *s, STORAGED_ERR)
 {
-        AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;
         int r;
 
         if (s->is_patient)
@@ -41,15 +49,11 @@ int store_open(RbdStore *s, STORAGED_ERR)
         if (s->io && s->cluster.is_stale)
                 rados_ioctx_destroy(TAKE(s->io));
         r = ceph_cluster_connect(&s->cluster, err);
-        if (r < 0 || s->io)
-                return r;
-        r = ceph_cluster_open_pool(&s->cluster, s->pool, NULL, &io, err);
-        if (r >= 0 && s->namespace)
-                r = enter_namespace(s, io, err);
-        if (r < 0)
-                return r;
-        s->io = TAKE(io);
-        return 0;
+        if (r >= 0 && !s->io) {
+                s->is_namespace_found = false;
+                r = ceph_cluster_open_pool(&s->cluster, s->pool, s->namespace, &s->io, err);
+        }
+        return r >= 0 && s->namespace && !s->is_namespace_found ? check_namespace(s, err) : r;
 }
 
 int store_open_patiently(RbdStore *s, STORAGED_ERR)

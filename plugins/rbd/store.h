@@ -11,7 +11,7 @@
 typedef struct RbdStore {
         CephCluster cluster;
         char *pool, *namespace, *data_pool; /* namespace and data_pool may be NULL */
-        bool is_krbd;
+        bool is_krbd, is_namespace_found;
         bool is_full;     /* at the last status: writes hang until an administrator acts */
         bool is_patient;  /* store_open_patiently() has raised the timeout */
         rados_ioctx_t io; /* NULL: not open */
@@ -35,7 +35,11 @@ const char *store_place(const RbdStore *s, char *buf, size_t size);
 
 /* --- images (image.c) */
 
-enum image_mode { IMAGE_READ, IMAGE_WRITE };
+enum image_mode {
+        IMAGE_READ,
+        IMAGE_WRITE,
+        IMAGE_START, /* reading, for a guest's start: a whole image opens even if the pool's notes can't be read */
+};
 
 /* Opens an image; close it with image_closep. If it is opened for reading, it has no watcher and blocks nobody. */
 int image_open(RbdStore *s, const char *name, const char *snap, enum image_mode mode, rbd_image_t *ret, STORAGED_ERR);

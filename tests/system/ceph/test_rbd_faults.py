@@ -3,6 +3,7 @@
 """The rbd storage while its cluster fails: every call ends soon and says what is wrong, other storages don't notice, and it
 comes back by itself. Workers killed between steps leave nothing half-made."""
 import concurrent.futures
+import contextlib
 import fcntl
 import json
 import os
@@ -113,15 +114,15 @@ class OneOfEach(FaultCase):
         self.daemon_args = ()
         self.d = self.start_daemon()
         self.d.settled("kube", "active")
-        self.d.pvesm("activate", volume)
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            ceph.osd_stop(self.lab, 0)
-            try:
-                start = pool.submit(self.d.pvesm, "activate", volume)
-                self.assertFalse(concurrent.futures.wait([start], timeout=1.5 * SOON).done)
-            finally:
-                ceph.osd_resume(self.lab, 0)
-            start.result()
+        for lease in "new", "held":
+            with self.subTest(lease), concurrent.futures.ThreadPoolExecutor() as pool:
+                ceph.osd_stop(self.lab, 0)
+                try:
+                    start = pool.submit(self.d.pvesm, "activate", volume)
+                    self.assertFalse(concurrent.futures.wait([start], timeout=1.5 * SOON).done)
+                finally:
+                    ceph.osd_resume(self.lab, 0)
+                start.result()
 
     def test_a_snapshot_waits_for_a_slow_monitor(self):
         volume = self.volume()
@@ -243,32 +244,70 @@ for i in range(n):
 class TwoOsds(CephTest):
     CEPH = {"osds": 2}
 
-    def test_a_start_does_not_need_the_trash(self):
-        pool = self.add_rbd()
+    def volume_apart_from(self, other, space=""):
+        """A volume with a snapshot. OSD 0 has what librbd needs to open it, and OSD 1 has the other object."""
+        self.pool = pool = self.fresh_pool()
         self.mon("osd set", key="nodown")
         self.mon("osd set-require-min-compat-client", version="luminous")
+        self.mon("osd pool set", pool=pool, var="size", val="1", yes_i_really_mean_it=True)
+        if space:
+            self.python("rbd.RBD().namespace_create(io(sys.argv[1]), sys.argv[2])", pool, space)
+        self.add_rbd(pool=pool, **({"namespace": space} if space else {}))
 
         def place(name):
-            return self.mon("osd map", pool=pool, object=name)
-        trash = place("rbd_trash")["pgid"]
+            return self.mon("osd map", pool=pool, object=name, nspace="" if name == "rbd_info" else space)
+        apart = place(other)["pgid"]
+        self.assertNotEqual(place("rbd_info")["pgid"], apart)
         for vmid in range(100, 200):
             volume = self.d.alloc("kube", vmid=vmid, size="4096")
-            self.python(f"open('/share/ceph/id', 'w').write(rbd.Image(io('{pool}'), '{volume[5:]}', read_only=True).id())")
-            header = "rbd_header." + pathlib.Path(self.lab.share, "ceph/id").read_text()
-            needed = ["rbd_directory", "rbd_info", "rbd_storaged_imports", "rbd_mirroring", "rbd_id." + volume[5:], volume[5:] + ".rbd", header]
-            if all(place(name)["pgid"] != trash for name in needed):
+            image = self.python(f"print(rbd.Image(io('{pool}', '{space}'), '{volume[5:]}', read_only=True).id())").stdout.strip()
+            needed = ["rbd_info", "rbd_id." + volume[5:], volume[5:] + ".rbd", "rbd_header." + image]
+            if all(place(name)["pgid"] != apart for name in needed):
                 break
-        self.mon("osd pool set", pool=pool, var="size", val="1", yes_i_really_mean_it=True)
-        for name, osd in ("rbd_trash", 1), *((name, 0) for name in needed):
+        for name, osd in (other, 1), *((name, 0) for name in needed):
             self.mon("osd pg-upmap", pgid=place(name)["pgid"], id=[osd])
             wait_until(lambda: place(name)["acting"] == [osd], f"{name} is on its OSD", 60)
-        self.d.pvesm("activate", volume)
+        self.d.pvesm("snapshot", "add", volume, "s1")
+        return volume
+
+    @contextlib.contextmanager
+    def hung_osd(self):
         self.d.stop()
         ceph.osd_stop(self.lab, 1)
         try:
-            self.start_daemon().pvesm("activate", volume)
+            yield self.start_daemon()
         finally:
             ceph.osd_resume(self.lab, 1)
+
+    def starts(self, volume):
+        with self.hung_osd() as d:
+            d.pvesm("activate", volume)
+
+    def test_a_start_does_not_need_the_trash(self):
+        self.starts(self.volume_apart_from("rbd_trash"))
+
+    def test_a_start_does_not_need_the_directory(self):
+        self.starts(self.volume_apart_from("rbd_directory"))
+
+    def test_a_start_does_not_need_the_namespace(self):
+        self.starts(self.volume_apart_from("rbd_directory", "site"))
+
+    def test_a_start_does_not_need_the_notes(self):
+        volume = self.volume_apart_from("rbd_storaged_imports")
+        self.d.pvesm("snapshot", "rollback", volume, "s1")
+        self.starts(volume)
+
+    def test_half_a_rollback_needs_the_notes(self):
+        volume = self.volume_apart_from("rbd_storaged_imports")
+        self.d.pvesm("resize", volume, "256M")
+        self.d.pvesm("snapshot", "add", volume, "s2")
+        self.d.stop()
+        self.start_daemon(env={"STORAGED_FAULTS": "rbd.rollback.half=kill"}).pvesm("snapshot", "rollback", volume, "s2", check=False)
+        self.python(f"with rbd.Image(io('{self.pool}'), '{volume[5:]}') as i: i.lock_break(0, next(iter(i.lock_get_owners()))['owner'])")
+        self.daemon_args = ("--stall-wait", "1")
+        with self.hung_osd() as d:
+            wait_until(lambda: d.status("kube")["active"], "the other OSD answers", 60)
+            self.assertIn("check for interrupted imports into", d.pvesm("activate", volume, check=False).err)
 
     def test_a_change_waits_for_an_osd_that_the_status_does_not_ask(self):
         pool = self.add_rbd()
