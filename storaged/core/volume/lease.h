@@ -33,7 +33,7 @@ typedef struct Lease {
         char from[NODE_NAME_MAX];        /* the source of the last migration, until the next one begins; or "" */
         uint64_t since;                  /* seconds since 1970 */
         uint64_t generation;             /* new for each owner that did not get it by a migration */
-        uint64_t inode;                  /* of a loose file or a hand-named LV; or 0 */
+        uint64_t inode;                  /* of a loose file, a hand-named LV or an RBD image; or 0 */
         uint32_t pid;                    /* the process on `node` that activated it last; or 0 */
         char started[LEASE_STARTED_MAX]; /* tells that process from a later one (host/guest-process.h) */
         bool is_followed; /* nobody has asked for it: storaged has found a guest on the volume, and it ends with that

@@ -60,10 +60,18 @@ static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *
         return 0;
 }
 
+/* Ceph renames open images, so each new lease notes the number. But following a guest must not wait for Ceph. */
+static bool is_start_on_rbd(const VolumeJob *v)
+{
+        return v->op == &volume_ops[VOLUME_ACTIVATE] && !json_get(v->args, "follow") && get_numbering_type(v) &&
+               config_find(v->core->config, v->storage)->type->naming == STORAGED_NAMING_RBD;
+}
+
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         const bool is_hand_named = volid_is_loose(v->volid) || (v->is_lease_only && get_numbering_type(v));
         const bool is_first = !lease_is_held(&v->records->lease) && v->access.intent != TO_TAKE_OVER;
+        const bool is_noted = is_hand_named || (is_start_on_rbd(v) && !lease_is_held(&v->records->lease));
         AUTO(record_list_deinit) RecordList leases = { 0 };
         AUTO_JSON *ours = NULL;
         uint64_t inode;
@@ -71,13 +79,15 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 
         if (v->records->is_local)
                 return 0;
-        if (!is_hand_named && is_first && get_numbering_type(v)) /* lvrename may have given it its ordinary name */
+        if (is_start_on_rbd(v)) /* a takeover keeps it */
+                v->inode = v->records->lease.inode;
+        if (!is_noted && is_first && get_numbering_type(v)) /* lvrename may have given it its ordinary name */
                 r = job_aside(j, has_hand_named_leases, v->storage, err);
-        if (!is_hand_named && r <= 0)
+        if (!is_noted && r <= 0)
                 return r;
         r = read_inode(j, v, v->volname, &ours, err);
         inode = json_get_uint(ours, "inode", 0);
-        v->inode = is_hand_named ? inode : 0;
+        v->inode = is_noted ? inode : 0;
         if (r < 0 || inode == 0 || !is_first)
                 return r;
         r = job_aside(j, list_leases, &(Listing) { v->storage, &leases }, err);
@@ -89,6 +99,8 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                     !strchr(volid, ':') || str_eq(volid, v->volid) || str_eq(node, v->core->node))
                         continue;
                 r = read_inode(j, v, strchr(volid, ':') + 1, &theirs, err);
+                if (get_numbering_type(v) && json_get_uint(theirs, "inode", 0) == inode)
+                        continue; /* not renamed: another id for the same name */
                 /* A subvolume or a nested mount has numbers of its own. */
                 if (r >= 0 && (!json_get(theirs, "device") ||
                                json_object_equal(json_get(theirs, "device"), json_get(ours, "device"))))

@@ -105,6 +105,18 @@ class Nodes(CephNodes):
         self.n1.pvesm("deactivate", "kube:web01")
         self.n2.pvesm("activate", "kube:shop")
 
+    def test_a_renamed_volume_gets_no_second_writer(self):
+        self.activate(self.n1)
+        self.activate(self.n1)
+        names = "vm-100-disk-0", "shop", "vm-200-disk-0", "vm-100-disk-7"
+        for old, new in zip(names, names[1:]):
+            with self.subTest(new):
+                self.python("rbd.RBD().rename(io(sys.argv[1]), *sys.argv[2:])", self.pool, old, new)
+                self.assertIn(f"on node 'n1' under the name '{self.volid}'", self.n2.pvesm("activate", "kube:" + new, check=False).err)
+        self.n2.pvesm("activate", self.n2.alloc("kube", vmid=300, size="4096"))
+        self.n1.pvesm("deactivate", self.volid)
+        self.n2.pvesm("activate", "kube:" + names[-1])
+
     def test_a_reader_of_a_snapshot_blocks_no_guest(self):
         self.n1.pvesm("snapshot", "add", self.volid, "nightly")
         reader = Writer(self.on(2), self.n2.pvesm("path", self.volid, "--snapshot", "nightly").out.strip(), "-r")
