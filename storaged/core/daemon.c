@@ -514,6 +514,13 @@ static void on_luns_changed(Core *c, json_object *inventory)
         duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
 }
 
+static int check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
+{
+        int r = job_held_check_new_place(j, next, err) ?: job_check_place_in_use(j, next, err);
+
+        return r ?: job_ceph_login_check_change(j, next, err);
+}
+
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         int r = job_ha_check_storage(j, d, err) ?: job_lun_check_dependents(j, d, err);
@@ -521,8 +528,7 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
         if (r >= 0 && !d->storage) /* its leases must still be found afterwards */
                 r = job_twins_update(j, d->id, err);
         if (r >= 0 && d->storage && !d->is_forced)
-                r = d->is_new ? job_held_check_new_id(j, d->storage, err)
-                              : job_held_check_new_place(j, d->storage, err) ?: job_ceph_login_check_change(j, d->storage, err);
+                r = d->is_new ? job_held_check_new_id(j, d->storage, err) : check_change(j, d->storage, err);
         return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
 }
 

@@ -169,11 +169,15 @@ static void add_normalized(StrBuf *b, const char *text, size_t len, bool is_serv
         strbuf_addc(b, '\n');
 }
 
-static void add_image_dir(StrBuf *b, const StorageConfig *s)
+/* For the contents that guests need: images, iso and snippets. */
+static void add_content_dir(StrBuf *b, const StorageConfig *s, const char *content)
 {
-        const char *given = strstr(storage_config_get(s, "content-dirs") ?: "", "images=");
-        const char *dir = given ? strchr(given, '=') + 1 : "images";
+        const char *given, *dir;
+        char key[32];
 
+        (void) snprintf(key, sizeof(key), "%s=", content);
+        given = strstr(storage_config_get(s, "content-dirs") ?: "", key);
+        dir = given ? given + strlen(key) : str_eq(content, "iso") ? "template/iso" : content;
         add_normalized(b, dir, strcspn(dir, ",; "), false);
 }
 
@@ -192,19 +196,29 @@ const char *storage_get_source(const StorageConfig *s)
                 strbuf_addf(&b, "%s=", key);
                 add_normalized(&b, value, strlen(value), str_eq(key, "server"));
         }
-        add_image_dir(&b, s);
+        add_content_dir(&b, s, "images");
         if (strbuf_error(&b) >= 0)
                 digest_sha1_hex(b.data, b.len, ((StorageConfig *) s)->source);
         return s->source;
 }
 
-bool storage_has_same_image_dir(const StorageConfig *a, const StorageConfig *b)
+bool storage_has_same_dir(const StorageConfig *a, const StorageConfig *b, const char *content)
 {
         AUTO(strbuf_deinit) StrBuf x = STRBUF_INIT, y = STRBUF_INIT;
 
-        add_image_dir(&x, a);
-        add_image_dir(&y, b);
+        add_content_dir(&x, a, content);
+        add_content_dir(&y, b, content);
         return str_eq(x.data, y.data);
+}
+
+bool storage_changes_place(const StorageConfig *now, const StorageConfig *next, const char *content)
+{
+        const char *location = storage_get_traits(next)->location;
+        AUTO(freep) char *from = NULL, *to = NULL;
+
+        if (!now || now->broken || storage_expand(now, location, &from) < 0 || storage_expand(next, location, &to) < 0)
+                return false;
+        return !str_eq(from, to) || !storage_has_same_dir(now, next, content);
 }
 
 bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b)

@@ -53,8 +53,10 @@ int storage_expand(const StorageConfig *s, const char *template, char **ret);
 bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);
 /* A digest of where the definition says that its disks are; "" if it does not say, or if they are whole LUNs. */
 const char *storage_get_source(const StorageConfig *s);
-/* Whether both keep their disks in the same subdirectory. */
-bool storage_has_same_image_dir(const StorageConfig *a, const StorageConfig *b);
+/* Whether both keep that content in the same subdirectory: "images", "iso" or "snippets". */
+bool storage_has_same_dir(const StorageConfig *a, const StorageConfig *b, const char *content);
+/* Whether a change gives such content another pool, namespace or directory. `now` may be NULL. */
+bool storage_changes_place(const StorageConfig *now, const StorageConfig *next, const char *content);
 /* Whether some node may have both. */
 bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b);
 /* Stands for the place of a file that is on no storage. It has no type if that of directories is missing. */

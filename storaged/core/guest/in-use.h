@@ -2,6 +2,7 @@
 #pragma once
 /* The in-use check: may this be done to a volume that guests need? Whatever changes, moves or destroys a volume asks
  * here. */
+#include "core/config/config.h"
 #include "core/guest/inventory.h"
 
 enum in_use_intent {
@@ -40,6 +41,9 @@ InventoryQuery in_use_get_query(const char *volid, enum in_use_intent intent);
 /* The second of two parts (enum inventory_part): adds to the guests of the first one, and checks them all. */
 int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_intent intent, Inventory *v,
                             struct storaged_error *err);
+
+/* in-use-storage.c: -EBUSY if a guest would lose a volume by the storage's new pool, namespace or directory. */
+int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_error *err);
 
 /* in-use-volume.c: CoreEvents.check_in_use, which is called before the operation's lock is taken, and again under it.
  */

@@ -209,7 +209,7 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 int found;
 
                 if (r < 0 || !(is_with_all || was_same) || str_eq(source, storage_get_source(other->storage)) ||
-                    json_get(k->pairs, pair.text) || !storage_has_same_image_dir(one->storage, other->storage))
+                    json_get(k->pairs, pair.text) || !storage_has_same_dir(one->storage, other->storage, "images"))
                         continue;
                 if (!mark[0]) {
                         identity_make_mark(mark);

@@ -244,14 +244,8 @@ static int check_none_active(Core *c, void *storage, struct storaged_error *err)
 int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_error *err)
 {
         const StorageConfig *now = config_find(job_get_core(j)->config, next->id);
-        const char *location = storage_get_traits(next)->location;
-        AUTO(freep) char *from = NULL, *to = NULL;
 
-        if (!now || now->broken || storage_expand(now, location, &from) < 0 || storage_expand(next, location, &to) < 0)
-                return 0;
-        if (str_eq(from, to) && storage_has_same_image_dir(now, next))
-                return 0;
-        return job_aside(j, check_none_active, next->id, err);
+        return storage_changes_place(now, next, "images") ? job_aside(j, check_none_active, next->id, err) : 0;
 }
 
 /* --- for a storage's list of volumes */

@@ -4,12 +4,14 @@
 flattened by other tools."""
 import json
 import os
+import pathlib
 import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephTest, ceph
 from harness import MiB, main, wait_until
+from qemuguest import write_conf
 
 DAYS = 86400
 
@@ -399,6 +401,28 @@ class Definition(CephTest):
             self.d.pvesm("deactivate", volume)
         for change in changes:
             self.d.pvesm("set", *change.split())
+
+    def test_the_volumes_of_stopped_guests_keep_their_place(self):
+        pool = self.add_rbd(username="own", keyring=self.new_key("own", mon="profile rbd", osd="profile rbd pool=own, profile rbd pool=empty"),
+                            pool=self.fresh_pool("own"))
+        pathlib.Path(self.d.add_dir("files", content="images,iso"), "template/iso/a.iso").touch()
+        disks = [self.d.alloc(storage, vmid=100, size="4096") for storage in ("kube", "files")]
+        write_conf(self.d, 100, f"scsi0: {disks[0]}\nscsi1: {disks[1]}\nide2: files:iso/a.iso,media=cdrom\n")
+        others = self.fresh_pool("empty"), self.fresh_pool("denied"), "mistyped"
+        for change, back in (*((f"kube --pool {other}", f"kube --pool {pool}") for other in others),
+                             ("kube --namespace site", "kube --delete namespace"),
+                             ("files --content-dirs images=disks", "files --delete content-dirs"),
+                             ("files --content-dirs iso=cds", "files --delete content-dirs")):
+            with self.subTest(change):
+                said = self.d.pvesm("set", *change.split(), check=False).err
+                self.d.pvesm("set", *change.split(), "--force")
+                self.d.pvesm("set", *back.split())
+                self.assertIn("guest 100 needs volume", said)
+        self.d.pvesm("set", "files", "--content-dirs", "backup=saved,images=images")
+        write_conf(self.d, 101, "hookscript: files:snippets/hook\n", node="n2")
+        self.assertIn("guest 101 needs volume", self.d.pvesm("set", "files", "--content-dirs", "snippets=hooks", check=False).err)
+        self.d.pvesm("set", "kube", "--disable", "1")
+        self.assertIn("guest 100 needs volume", self.d.pvesm("set", "kube", "--pool", "rbd", check=False).err)
 
 
 if __name__ == "__main__":

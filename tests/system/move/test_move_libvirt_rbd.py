@@ -33,6 +33,7 @@ class Rbd(WithLibvirt, CephTest):
         self.add_rbd()
         self.power_off(self.boot(self.volid))
         self.move(self.volid, "kube")
+        self.assertIn("guest web needs volume", self.d.pvesm("set", "kube", "--pool", "rbd", check=False).err)
         for value in "101":  # QEMU opens this disk itself
             self.d.pvesm("set", "kube", "--krbd", value)
         device = self.d.path(self.d.alloc("kube", 100))
