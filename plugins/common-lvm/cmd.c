@@ -51,6 +51,8 @@ typedef struct Answer {
         char said[SAID_MAX];  /* all errors, joined */
         char first[SAID_MAX]; /* the first error, which usually is the cause of the others */
         bool is_cut;
+        bool lacks_device;         /* LVM has warned of that */
+        const LvmCmd *unstoppable; /* the command would write the metadata all the same; or NULL */
 } Answer;
 
 static Answer *current;
@@ -71,6 +73,25 @@ static int add_report_line(FILE *report, const char *line)
         return fprintf(report, "%.*s\"},\n", (int) ((end ?: tags + strlen(TAGS_KEY)) - line), line);
 }
 
+/* LVM warns of a missing device when it has read the group, and so before it writes. */
+static void note_missing(Answer *a, const char *message)
+{
+        const char *vg = str_skip(message, "WARNING: VG ");
+        const LvmCmd *c = a->unstoppable;
+
+        if (!vg || !strstr(vg, " missing PV "))
+                return;
+        a->lacks_device = true;
+        if (!c || !c->group || !str_skip(str_skip(vg, c->group) ?: "", " is missing PV "))
+                return;
+        if (c->pin.host)
+                c->pin.host->log(c->pin.host->handle, STORAGED_LOG_ERROR,
+                                 "volume group %s was not changed: one of its devices has just failed; see `pvesm lun "
+                                 "list`",
+                                 c->group);
+        _exit(EXIT_FAILURE);
+}
+
 static void on_line(int level, const char *file, int line, int dm_errno, const char *message)
 {
         Answer *a = current;
@@ -85,6 +106,7 @@ static void on_line(int level, const char *file, int line, int dm_errno, const c
                         a->is_cut = true;
                 return;
         }
+        note_missing(a, message);
         if (level > LVM2_LOG_ERROR)
                 return;
         if (!a->first[0])
@@ -178,6 +200,8 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
         if (!f)
                 return -ENOMEM;
         (void) vfprintf(f, fmt, ap);
+        if (fflush(f) != 0 || str_skip(line, "lvremove "))
+                (void) fputs(" -S vg_missing_pv_count=0", f);
         if (c->skips_locks)
                 (void) fputs(" --nolocking", f);
         if (c->is_hosts) {
@@ -225,7 +249,8 @@ static int run_line(const char *line, int *ret)
 
 /*
  * Whenever LVM writes the metadata, it marks the devices that this node lacks as missing for all nodes, and the mark
- * outlasts their return. Some of its commands refuse to do that; lvremove, vgextend and others don't.
+ * outlasts their return. Some of its commands refuse to do that; lvremove, vgextend and vgchange don't. A device may
+ * fail after our report. Then lvremove selects nothing; the other two can only be stopped by ending this process.
  */
 static bool keeps_metadata(const char *line)
 {
@@ -233,13 +258,16 @@ static bool keeps_metadata(const char *line)
                str_skip(line, "vgchange --lock-start ") || str_skip(line, "vgchange --lock-stop ");
 }
 
-int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err)
+static int refuse_partial(const LvmCmd *c, const char *action, struct storaged_error *err)
 {
-        if (!c->lacks_device)
-                return 0;
         return error_set(err, -ENODEV, "%s: cannot %s: %s", c->what, action,
                          "a device of the volume group is missing on this node; restore it first (see `pvesm lun "
                          "list`), or if it is back, run `vgextend --restoremissing`");
+}
+
+int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        return c->lacks_device ? refuse_partial(c, action, err) : 0;
 }
 
 int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err)
@@ -261,6 +289,8 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
                 r = lvm_cmd_check_whole(c, action, err) ?: lvm_cmd_check_lock(c, err) ?: vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
+        if (!keeps_metadata(line) && (str_skip(line, "vgextend ") || str_skip(line, "vgchange ")))
+                a->unstoppable = c;
         assert(!current); /* liblvm2cmd runs one command at a time */
         current = a;
         r = run_line(line, &status);
@@ -270,6 +300,8 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
                         err, r,
                         "cannot %s: LVM could not be started (%s); is lvm2 installed, and is /etc/lvm/lvm.conf valid?",
                         action, a->first[0] ? a->said : "it gave no reason");
+        if (a->lacks_device && str_skip(line, "lvremove "))
+                return refuse_partial(c, action, err);
         if (status == LVM2_COMMAND_SUCCEEDED)
                 return 0;
         r = a->said[0] ? reason_of(a->said) : -EIO;

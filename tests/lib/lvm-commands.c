@@ -138,7 +138,10 @@ int main(int argc, char **argv)
                                             .log = say,
                                             .parse_volname = parse,
                                             .next_disk_name = next_name };
-        Lvm l = { .host = &host, .storage = argv[1], .vg = argv[1], .cmd = { .vg = argv[1], .what = argv[1] } };
+        Lvm l = { .host = &host,
+                  .storage = argv[1],
+                  .vg = argv[1],
+                  .cmd = { .vg = argv[1], .group = argv[1], .what = argv[1] } };
         char line[1024];
 
         if (argc != 3 || lvm_cmd_limit(&l.cmd, (const char *const *) argv + 2, 1) < 0)

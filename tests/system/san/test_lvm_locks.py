@@ -8,6 +8,7 @@ storage does so is in lvm-kernel-story.py, for which this kernel may lack device
 import concurrent.futures
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -89,6 +90,21 @@ class LvmLocks(unittest.TestCase):
         w.must("reach", "look", "look")
         self.lockd.lvm("vgextend", "-qq", "grew", self.lockd.disk())
         w.must("look", MAKE.format("a", "grew").replace("4m", "300m"))
+
+    def test_a_device_that_fails_after_the_report_is_not_marked_as_missing(self):
+        for vg, change in (("remove", "lvremove -y -f remove/a"), ("tag", "vgchange -y --addtag x tag"),
+                           ("convert", "vgchange -y --locktype none --lockopt force convert"),
+                           ("extend", "vgextend -qq extend {}")):
+            with self.subTest(change):
+                w, second, spare = self.worker(vg), self.lockd.disk(), self.lockd.disk()
+                self.lockd.lvm("vgextend", "-qq", vg, second, spare)
+                w.must("reach", "look", MAKE.format("a", vg), f"{MAKE.format('b', vg)} {second}")
+                self.lockd.lvm("vgreduce", "-qq", vg, spare)  # the worker's filter still admits it
+                subprocess.run(["mount", "--bind", "/dev/null", second, "--namespace", str(w.p.pid)], check=True)
+                print(change.format(spare), file=w.p.stdin, flush=True)
+                answer = w.p.stdout.readline()
+                self.assertEqual(self.lockd.lvm("vgs", "--noheadings", "-o", "vg_missing_pv_count,lv_count", vg).split(), ["0", "2"])
+                self.assertRegex(answer, "is missing on this node" if vg == "remove" else "^$")
 
     def test_locks_that_were_stopped_are_started_again(self):
         w = self.worker("stopped")
