@@ -1031,6 +1031,15 @@ sub derive_from {
     return __PACKAGE__;
 }
 
+# While the storage's lock is busy, thin disks grow under this second one (core/thin/extend.c).
+sub cluster_lock_storage {
+    my ($class, $storeid, $shared, $timeout, @work) = @_;
+    my $bypass  = sub { $class->SUPER::cluster_lock_storage("$storeid:bypass", $shared, $timeout, @work) };
+    my $is_ours = $shared && -e PVE::Storage::Custom::Storaged::Managed::switch_path($storeid);
+
+    return $class->SUPER::cluster_lock_storage($storeid, $shared, $timeout, $is_ours ? $bypass : @work);
+}
+
 sub parse_volname {
     my ($class, $volname) = @_;
     my $rest = qr/(\d+)-[\w.-]+\.qcow2/a;

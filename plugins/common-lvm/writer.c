@@ -21,6 +21,8 @@
 #endif
 
 #include "base/clock.h"
+#include "common-lvm/disk.h"
+#include "common/mda.h"
 
 #define WAIT_USEC (10 * USEC_PER_SEC)
 #define PAUSE_MSEC 50
@@ -81,14 +83,15 @@ static bool is_physical_machine(void)
  */
 static int create_mark(const char *mark)
 {
-        const char *doubt = !is_physical_machine()                     ? "virtual"
-                            : access("/sys/module/softdog", F_OK) == 0 ? "softdog"
-                                                                       : NULL;
+        const char *machine = is_physical_machine() ? "" : "virtual\n";
+        const char *watchdog = access("/sys/module/softdog", F_OK) == 0 ? "softdog\n" : "";
         AUTO(closep) int fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
         if (fd < 0)
                 return -errno;
-        return !doubt || (dprintf(fd, "%s\n", doubt) > 0 && fsync(fd) == 0) ? 0 : -errno;
+        if (!*machine && !*watchdog)
+                return 0;
+        return dprintf(fd, "%s%s", machine, watchdog) > 0 && fsync(fd) == 0 ? 0 : -errno;
 }
 
 /* A mark that is left over is made anew: only a change proves that this node's view of the directory is current. */
@@ -105,6 +108,31 @@ static int try_mark(const LvmCmd *c, const char *mark, char ret_node[static NAME
         return r;
 }
 
+/* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
+static void await_local_lock(const char *vg)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(closep)
+        int fd = str_printf(&path, "/run/lock/lvm/V_%s", vg) < 0 ? -EBADF : open(path, O_RDONLY | O_CLOEXEC);
+
+        if (fd >= 0)
+                (void) flock(fd, LOCK_EX);
+}
+
+void vg_writer_await(const VgRecord *record, const char *vg)
+{
+        if (!record->has_locks)
+                await_local_lock(vg);
+        for (size_t i = 0; i < record->n_pvs; i++) {
+                char lun[WWID_SIZE];
+                MdaState ignored;
+
+                disk_get_lun(record->pvs[i].device, lun);
+                if (lun[0] && str_eq(lun, record->pvs[i].lun))
+                        (void) mda_read(record->pvs[i].device, &ignored);
+        }
+}
+
 static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1])
 {
         AUTO(freep) char *local = NULL, *mark = NULL;
@@ -117,6 +145,10 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
         if (w->fd < 0)
                 return -errno;
         for (;;) {
+                uint64_t begin = now_usec();
+
+                vg_writer_await(&c->pin.record, c->group); /* under the mark, all nodes would wait with it */
+                end += now_usec() - begin;
                 r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_mark(c, mark, ret_node);
                 if (r == 0)
                         w->mark = TAKE(mark);

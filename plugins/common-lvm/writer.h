@@ -10,6 +10,8 @@ typedef struct VgWriter {
 
 #define VG_WRITER_INIT ((VgWriter) { .fd = -EBADF })
 
+/* Hangs for as long as a command of LVM would. It needs no report, and leaves errors to the change that follows. */
+void vg_writer_await(const VgRecord *record, const char *vg);
 /* Before a command that changes the group. Does nothing for other groups. -EBUSY: another node may be writing. */
 int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct storaged_error *err);
 /* After the command. */

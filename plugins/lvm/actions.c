@@ -14,7 +14,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +22,7 @@
 #include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/search.h"
+#include "common-lvm/writer.h"
 #include "lvm/fencing/fencing.h"
 #include "lvm/grow.h"
 #include "lvm/guard.h"
@@ -453,33 +453,12 @@ static int identify_volume(Act *a)
                                                                        : 0;
 }
 
-/* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
-static void await_local_lock(const char *vg)
-{
-        AUTO(freep) char *path = NULL;
-        AUTO(closep)
-        int fd = str_printf(&path, "/run/lock/lvm/V_%s", vg) < 0 ? -EBADF : open(path, O_RDONLY | O_CLOEXEC);
-
-        if (fd >= 0)
-                (void) flock(fd, LOCK_EX);
-}
-
-/* It hangs for as long as multipath queues. It needs no report, and leaves errors to the change that follows. */
 static int await_luns(Act *a)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
 
         pin_read_sibling(&a->cmd.pin, a->l->vg, NULL, &record);
-        if (!record.has_locks)
-                await_local_lock(a->l->vg);
-        for (size_t i = 0; i < record.n_pvs; i++) {
-                char lun[WWID_SIZE];
-                MdaState ignored;
-
-                disk_get_lun(record.pvs[i].device, lun);
-                if (lun[0] && str_eq(lun, record.pvs[i].lun))
-                        (void) mda_read(record.pvs[i].device, &ignored);
-        }
+        vg_writer_await(&record, a->l->vg);
         return 0;
 }
 

@@ -2,7 +2,7 @@
 /*
  * QEMU reads the size of a device when a guest arrives. Whatever the guest has written beyond that size then reads as
  * zeroes, without an error. So during a migration the target extends the volume, and the source follows only after
- * that has succeeded. The storage's lock keeps a target from joining in between.
+ * that has succeeded. The volume's lock keeps a target from joining in between.
  *
  * Outside a migration, lvmlockd's locks are enough. They also tell us of one: LVM refuses to extend a shared volume.
  */
@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/config/foreign.h"
 #include "core/config/traits.h"
 #include "core/guest/agent.h"
 #include "core/guest/inventory.h"
@@ -20,7 +21,10 @@
 #include "core/thin/watch.h"
 #include "core/volume/access.h"
 #include "core/volume/lock.h"
+#include "core/volume/managed.h"
+#include "core/volume/unleased.h"
 #include "core/storage/action.h"
+#include "core/storage/group.h"
 #include "core/storage/storage.h"
 #include "base/clock.h"
 #include "core/volume/state.h"
@@ -28,6 +32,7 @@
 #include "wire/json-rows.h"
 
 #define ACTION_GROW "thin-grow"
+#define BYPASS_LOCK STORAGE_LOCK_PREFIX "%s:bypass"
 #define TIMEOUT_USEC (300 * USEC_PER_SEC)
 #define LOCK_WAIT_SHORT_USEC (5 * USEC_PER_SEC) /* other disks, which need no lock, are waiting behind this one */
 
@@ -187,18 +192,87 @@ static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords 
         return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
 }
 
+/* Proxmox VE's own code sets no mark. On a managed storage it runs only under the bypass lock (StoragedPlugin.pm). */
+static bool do_all_writers_mark(Job *j, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *twins = NULL;
+
+        if (!volume_locks_are_agreed(c) || !unleased_can_be_active(c, config_find(c->config, storage)))
+                return false;
+        return !schema_is_beside_pve(c->schema) ||
+               (group_name_lock(c, storage, "", &twins) >= 0 && !twins && job_managed_get(j, storage, &ignored) > 0);
+}
+
+/* On Proxmox VE, other programs know the storage's lock, too. */
+static bool may_be_held_by_stranger(Job *j, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        char name[sizeof(STORAGE_LOCK_PREFIX) + STORAGE_ID_MAX];
+
+        if (!schema_is_beside_pve(job_get_core(j)->schema))
+                return false;
+        (void) snprintf(name, sizeof(name), STORAGE_LOCK_PREFIX "%s", storage);
+        (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/locks" }, &answers, &ignored);
+        for (size_t i = 0; i < answers.n; i++)
+                if (json_get(json_find_row(answers.items[i].data, "name", name), "node"))
+                        return false;
+        return true;
+}
+
+static bool take_bypass(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *volume = NULL;
+        char name[sizeof(BYPASS_LOCK) + STORAGE_ID_MAX];
+        ClusterLock *bypass = NULL;
+
+        (void) snprintf(name, sizeof(name), BYPASS_LOCK, call->storage);
+        if (job_lock_volume(j, volid, LOCK_ACTIVATION, LOCK_WAIT_SHORT_USEC, &volume, &ignored) < 0 ||
+            job_lock(j, name, false, LOCK_WAIT_SHORT_USEC, &bypass, &ignored) < 0)
+                return false;
+        cluster_lock_couple(volume, bypass);
+        if (may_be_held_by_stranger(j, call->storage))
+                return false;
+        *ret = TAKE(volume);
+        return true;
+}
+
+/*
+ * The holder of the storage's lock may hang, wait for a node that does, or be dead. An extension chooses no name, so
+ * the volume's lock and the mark (plugins/common-lvm/writer.c) are enough for it, as lvmlockd's locks are.
+ */
+static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret,
+                           struct storaged_error *err)
+{
+        const bool may_bypass = do_all_writers_mark(j, call->storage);
+        const uint64_t wait_usec = call->has_locks || may_bypass ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
+        const uint64_t end = now_usec() + LOCK_WAIT_USEC;
+
+        for (bool is_late = false;; is_late = true) {
+                int r = job_thin_await(j, call, err);
+
+                if (r < 0 || (is_late && take_bypass(j, call, volid, ret)))
+                        return r;
+                r = job_lock_volume(j, volid, LOCK_STORAGE, wait_usec, ret, err);
+                if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)
+                        return r;
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        }
+}
+
 static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
 {
         const ThinCall *call = e->call;
         const char *here = job_get_core(j)->node;
-        uint64_t wait_usec = call->has_locks ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO(freep) char *volid = NULL;
         int r = str_printf(&volid, "%s:%s", call->storage, call->volname) < 0 ? error_oom(err) : 0;
 
-        r = r ?: job_thin_await(j, call, err);
-        r = r ?: job_lock_volume(j, volid, LOCK_STORAGE, wait_usec, &lock, err);
+        r = r ?: lock_for_growth(j, call, volid, &lock, err);
         r = r ?: job_read_lease(j, volid, &v, err);
         r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);
         if (r < 0)

@@ -5,7 +5,7 @@
 
 #define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
 #define STORAGE_LOCK_PREFIX "storage-"
-/* Before a group's lock: a node without paths would hang with it, and no thin disk could grow on any node. */
+/* Before a group's lock: a node without paths would hang with it, and no other node could change the group. */
 #define ACTION_AWAIT_LUNS "await-luns"
 
 enum lock_scope {

@@ -10,6 +10,8 @@ from harness import main, wait_until
 from labthin import PATIENCE, Filler, ThinCase
 from labkit import san
 
+LOCK = "/etc/pve/priv/lock/storage-ibm"
+
 
 class Paths(ThinCase):
     KIND = "lp"
@@ -77,6 +79,60 @@ class Paths(ThinCase):
             healthy.wait_done()
         healthy.finish()
         sick.finish()
+
+    def writer(self, vmid):
+        """A guest for node 2 whose disk has to grow."""
+        guest = Filler(self, self.alloc(2, vmid, "1T"), 40, burst=8)
+        self.run_on(2, f"pvesm activate {guest.volume}")
+        return guest
+
+    def stop_with_the_lock(self, point, command):
+        self.restart(1, f"{point}=stop@1")
+        self.begin(command)
+        self.wait_for("pgrep -r T storaged-worker > /run/stopped")
+
+    def grows_past_the_lock(self, guest):
+        before = self.device_size(2, guest.volume)
+        if not guest.n:
+            guest.start(2)
+        wait_until(lambda: self.device_size(2, guest.volume) > before, "the disk grows", PATIENCE, 1)
+        self.run_on(2, f"test -d {LOCK}")
+
+    def test_growth_passes_a_holder_that_has_lost_its_paths(self):
+        guest = self.writer(310)
+        self.stop_with_the_lock("lvm.alloc.before", 'pvesm alloc ibm 311 "" 8M --format raw')
+        with self.without_paths():
+            self.run_on(1, "pkill -CONT -F /run/stopped")
+            self.grows_past_the_lock(guest)
+        self.finish()
+        guest.finish()
+        self.run_on(2, "vgck ibm; lvs ibm/vm-311-disk-0")
+
+    def test_growth_passes_a_lock_that_was_left_behind(self):
+        guest = self.writer(312)
+        self.run_on(1, f"mkdir {LOCK}")
+        self.addCleanup(self.on, 1, f"rmdir {LOCK}")
+        self.grows_past_the_lock(guest)
+        guest.finish()
+
+    def test_growth_passes_only_storaged_on_proxmox_ve(self):
+        guest, switch = self.writer(313), "/etc/pve/priv/storaged/managed/ibm"
+        self.addCleanup(self.restart, 2)
+        self.addCleanup(self.on, 2, f"rm /usr/sbin/qm {switch}")
+        self.run_on(2, f"install /bin/false /usr/sbin/qm; mkdir -p $(dirname {switch}); touch {switch}")
+        self.restart(2)
+        self.stop_with_the_lock("lvm.alloc.before", 'pvesm alloc ibm 314 "" 8M --format raw')
+        self.grows_past_the_lock(guest)
+        self.run_on(1, "pkill -CONT -F /run/stopped")
+        self.finish()
+        guest.finish()
+        guest = self.writer(315)
+        self.run_on(1, f"mkdir {LOCK}")
+        guest.start(2)
+        self.wait_for_problem(2, "THIN_DISK_STUCK", guest.volume)
+        self.assertEqual(self.extensions(2, guest), [])
+        self.run_on(1, f"rmdir {LOCK}")
+        guest.finish()
 
     def test_a_map_that_is_being_reloaded_is_not_missing(self):
         volume = self.alloc(1, 304)

@@ -87,6 +87,12 @@ class Plugin(DaemonTest):
         self.assertEqual((ours.result, ours.builtin), (["one:100/vm-100-disk-1.raw"], []))
         self.assertEqual(unknown.builtin, ["lock", "alloc_image"])
 
+    def test_its_own_code_keeps_out_of_the_growth_of_a_thin_disk(self):
+        os.makedirs(self.root + "/etc/pve/priv/lock/storage-one:bypass")
+        script = """use PVE::Storage; my $lvm = PVE::Storage::Plugin->private->{plugins}{lvm};
+            print eval { $lvm->cluster_lock_storage($_, 1, undef, sub { 1 }) } // 0 for qw(one two theirs)"""
+        self.assertEqual(run(*STAND_IN, "-e", script, env=dict(os.environ, STORAGED_ROOT=self.root)).out, "011")
+
     def test_status_and_lists_are_storageds(self):
         other = self.d.alloc("one", 101)
         pathlib.Path(self.d.path(ISO)).touch()
