@@ -96,14 +96,29 @@ static bool frees_snapshots(const VolumeJob *v)
                 v->op == &volume_ops[VOLUME_CHECK_DELETE_SNAPSHOT]);
 }
 
+/* The name of a snapshot of the volume that is open on that node; or NULL. */
+static const char *find_open_snapshot(const NodeAnswer *a, const VolumeJob *v)
+{
+        const char *name = volname_canonical(v->volname);
+        const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
+
+        JSON_EACH (row, json_get(a->data, "active")) {
+                const char *lv = json_get_string(row, "lv") ?: "", *layer = str_skip(lv, "snap_");
+
+                if (layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_' &&
+                    json_get_uint(row, "open", 0) > 0)
+                        return lv;
+        }
+        return NULL;
+}
+
 /* The reader of a snapshot has no lease. It would go on with the data of the merge, or of the extents' next owner. */
 static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
-        const char *name = volname_canonical(v->volname);
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
-        char vg[128], prefix[160];
+        char vg[128];
         int r;
 
         if (!frees_snapshots(v) || !unleased_can_be_active(v->core, s))
@@ -112,13 +127,11 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
                 if (asked->items[i].err.code == 0 && strlist_adds(&nodes, asked->items[i].node) < 0)
                         return error_oom(err);
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        (void) snprintf(prefix, sizeof(prefix), "snap_%.*s_", (int) (strlen(name) - strlen(".qcow2")), name);
         r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
         for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
-                JSON_EACH (row, json_get(one->data, "active"))
-                        if (str_skip(json_get_string(row, "lv") ?: "", prefix) && json_get_uint(row, "open", 0) > 0)
-                                return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first",
-                                                 v->storage, json_get_string(row, "lv"), one->node, "a reader");
+                if (find_open_snapshot(one, v))
+                        return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first",
+                                         v->storage, find_open_snapshot(one, v), one->node, "a reader");
         return r;
 }
 
@@ -159,17 +172,8 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
 /* A change also concerns the volume's snapshots. */
 static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
 {
-        const char *name = volname_canonical(v->volname);
-        const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
-
-        JSON_EACH (row, json_get(a->data, "active")) {
-                const char *layer = str_skip(json_get_string(row, "lv") ?: "", "snap_");
-
-                if (volume_op_has(v->op, OP_WRITES) && layer && strncmp(layer, name, n_stem) == 0 &&
-                    layer[n_stem] == '_' && json_get_uint(row, "open", 0) > 0)
-                        return true;
-        }
-        return group_is_open(a, name);
+        return (volume_op_has(v->op, OP_WRITES) && find_open_snapshot(a, v)) ||
+               group_is_open(a, volname_canonical(v->volname));
 }
 
 /* A node that has lost the storage can still tell that it does not use the volume, and then it stops no guest. */
@@ -195,18 +199,28 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
 
 /*
  * By the time Proxmox VE asks for a change, it has stopped the guest or merged its snapshot, and can't undo that. So
- * the evidence that would start the guest is enough.
+ * the evidence that would start the guest is enough. Otherwise a node that has lost the storage must have no device.
  */
 static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
         struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        json_object *active;
         char vg[128];
 
-        if (!s || !storage_get_volume_group(s) || !(volume_op_has(v->op, OP_LIVE) || json_get(v->args, "reclaim")))
+        if (!s || !storage_get_volume_group(s))
                 return false;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        return job_managed_get(j, v->storage, &ignored) > 0 && check_refusal(j, v, vg, refusal, false, &ignored) >= 0;
+        if ((volume_op_has(v->op, OP_LIVE) || json_get(v->args, "reclaim")) &&
+            job_managed_get(j, v->storage, &ignored) > 0)
+                return check_refusal(j, v, vg, refusal, false, &ignored) >= 0;
+        if (refusal->err.code == -ETIMEDOUT || /* it is silent */
+            job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, &ignored) < 0)
+                return false;
+        active = json_get(answers.items[0].data, "active");
+        return active && !json_find_row(active, "lv", volname_canonical(v->volname)) &&
+               !find_open_snapshot(&answers.items[0], v);
 }
 
 /* If this fails, no node counts as fenced. */

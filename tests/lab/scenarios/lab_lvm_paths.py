@@ -134,6 +134,15 @@ class Paths(ThinCase):
         self.run_on(1, f"rmdir {LOCK}")
         guest.finish()
 
+    def test_a_node_without_paths_stops_only_changes_of_its_own_devices(self):
+        volume, mapped = self.alloc(2, 316), self.alloc(2, 317)
+        self.run_on(1, f"lvchange -ay -K ibm/{mapped[4:]}; udevadm settle")
+        with self.without_paths():
+            self.wait_for("pvesm status --storage ibm --output-format json | grep unresponsive")
+            for command in f"resize {volume} 16M", f"snapshot add {volume} daily", f"free {volume}":
+                self.tell("during", f"{command}: {self.timed(2, 'pvesm ' + command):.1f} s")
+            self.refused(2, f"pvesm free {mapped}", "node 'n1' may still have devices")
+
     def test_a_map_that_is_being_reloaded_is_not_missing(self):
         volume = self.alloc(1, 304)
         self.run_on(1, f"pvesm snapshot add {volume} daily")
