@@ -1,13 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whether guests with thin disks can start on all nodes of their storage. */
+/* Whether guests with thin disks can start on all nodes of their storage, and outlast the loss of another node. */
 #include <errno.h>
 
 #include "core/doctor/doctor.h"
+#include "core/fencing/roster.h"
 #include "core/pve/host.h"
 #include "core/pve/thin-nodes.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
+#include "core/volume/unleased.h"
 #include "wire/volname.h"
+
+static void check_fencing(Doctor *d, const char *id)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports it */
+        AUTO(roster_deinit) Roster roster = { 0 };
+
+        if (!unleased_can_be_active(d->core, config_find(d->core->config, id)) ||
+            job_roster_load(d->job, &roster, &ignored) < 0)
+                return;
+        if (roster.is_cluster && roster.nodes.n > 1 && !roster.options.is_automatic && !roster.options.follows_pve_ha)
+                doctor_row(d, "warning", "THIN_FENCING_MANUAL", id,
+                           pve_is_host(d->core) ? "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg"
+                                                : "give each node a watchdog, and run `pvesm fencing set --mode auto`",
+                           "if a node is lost while it changes the volume group, no thin disk can grow until you "
+                           "fence that node");
+}
 
 static void check_storage(Doctor *d, const char *id)
 {
@@ -22,6 +40,7 @@ static void check_storage(Doctor *d, const char *id)
         if (pve_is_host(d->core) && job_managed_get(d->job, id, &why) == 0)
                 doctor_row(d, "error", "THIN_NOT_MANAGED", id, action,
                            "it is not managed, so Proxmox VE can't start guests on its thin disks");
+        check_fencing(d, id);
 }
 
 void check_thin_nodes(Doctor *d)

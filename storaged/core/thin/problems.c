@@ -2,9 +2,14 @@
 /* What keeps the thin disks of this node from growing. */
 #include <inttypes.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
 #include "core/problem/problem.h"
 #include "core/thin/watch.h"
+#include "wire/vg-record.h"
 
 #define ALARM "thin-disk"
 #define OVERDUE_USEC (30 * USEC_PER_SEC)
@@ -53,15 +58,86 @@ static void check_disk(Problems *list, const ThinDisk *d)
         }
 }
 
+static int list_marks(Core *c, void *names, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+}
+
+static int is_overdue(Core *c, void *name, struct storaged_error *err)
+{
+        AUTO(freep) char *mark = NULL;
+        struct stat st;
+
+        if (record_path(&c->paths, RECORD_VG_WRITER, name, &mark) < 0)
+                return error_oom(err);
+        return stat(mark, &st) == 0 &&
+               (uint64_t) st.st_mtime * USEC_PER_SEC + OVERDUE_USEC < clock_usec(CLOCK_REALTIME);
+}
+
+/* The marks (core/san/vg-writers.h) of other nodes that were lost or hang in their change. */
+static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = membership_check_quorum(c->members, err) ?: job_aside(j, list_marks, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                const char *at = strchr(names.items[i], '@');
+                const Member *m = at ? membership_find(c->members, at + 1) : NULL;
+
+                if (!m || m->is_local)
+                        continue;
+                r = m->is_online ? job_aside(j, is_overdue, names.items[i], err) : 1;
+                if (r > 0 && strlist_adds(ret, names.items[i]) < 0)
+                        return error_oom(err);
+        }
+        return r < 0 ? r : 0;
+}
+
+/* It does not wait until a disk needs room, because only the administrator may be able to end this. */
+static void check_mark(Problems *list, const ThinStorage *s, const char *mark)
+{
+        const char *vg = storage_get_volume_group(config_find(list->core->config, s->id));
+        const char *node = vg ? str_skip(str_skip(mark, vg) ?: "", "@") : NULL;
+        Problem p = { "THIN_DISK_STUCK", SEVERITY_ERROR, s->id,
+                      .alarm = { .name = ALARM, .detail = node, .is_immediate = true } };
+        AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+
+        VEC_EACH (d, &list->core->thin->disks)
+                if (node && d->storage == s && d->guest && d->fill.size < d->fill.limit &&
+                    !strlist_has(&guests, d->guest->process.id)) {
+                        strbuf_addf(&names, "%s%s", guests.n > 0 ? ", " : "", d->guest->process.id);
+                        list->has_failed |= strlist_adds(&guests, d->guest->process.id) < 0;
+                }
+        if (!names.data)
+                return;
+        p.remedy = problem_text(list,
+                                "bring that node or its paths back, or run `pvesm fence %s`, which cuts its guests "
+                                "off; or power it off and remove " VG_WRITERS_CLUSTER "/%s",
+                                node, mark);
+        problem_add(list, &p,
+                    "node '%s' has not finished a change of volume group %s, so these guests are paused when their "
+                    "thin disks need room: %s",
+                    node, vg, names.data);
+}
+
 void problems_of_thin_disks(Problems *list)
 {
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
+        const bool has_disks = list->core->thin && list->core->thin->disks.n > 0;
+        const int r = has_disks ? list_stuck(list->job, &marks, &ignored) : 0;
         const ThinWatch *w = list->core->thin;
 
         if (!w)
                 return;
-        VEC_EACH (s, &w->storages)
-                if ((*s)->failure || (*s)->pace.step == 0)
+        VEC_EACH (s, &w->storages) {
+                if (r < 0 || (*s)->failure || (*s)->pace.step == 0)
                         problem_undecided(list, ALARM, (*s)->id);
+                VEC_EACH (mark, &marks)
+                        check_mark(list, *s, *mark);
+        }
         VEC_EACH (d, &w->disks)
                 if (d->guest)
                         check_disk(list, d);

@@ -143,6 +143,23 @@ class Paths(ThinCase):
                 self.tell("during", f"{command}: {self.timed(2, 'pvesm ' + command):.1f} s")
             self.refused(2, f"pvesm free {mapped}", "node 'n1' may still have devices")
 
+    def test_the_administrator_learns_of_a_mark_before_a_guest_needs_room(self):
+        guest = self.writer(318)
+        self.wait_for_problem(2, "THIN_FENCING_MANUAL", "fencing set --mode auto")
+        guest.start(2, "-S")
+        self.addCleanup(guest.end)
+        self.run_on(1, "modprobe softdog")
+        self.stop_with_the_lock("lvm.alloc.before", 'pvesm alloc ibm 319 "" 8M --format raw')
+        # LVM waits for this second lock of the group, under the mark.
+        self.run_on(1, "exec 3> /run/lock/lvm/V_ibm:aux; flock 3; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/holder")
+        try:
+            self.run_on(1, "pkill -CONT -F /run/stopped")
+            self.wait_for("grep softdog /etc/pve/priv/storaged/vg-writers/ibm@n1")
+            self.wait_for_problem(2, "THIN_DISK_STUCK", guest.name, "pvesm fence n1")
+        finally:
+            self.run_on(1, "pkill -F /run/holder")
+        wait_until(lambda: "THIN_DISK" not in self.on(2, "pvesm doctor")[1], "no problem is left", PATIENCE, 2)
+
     def test_a_map_that_is_being_reloaded_is_not_missing(self):
         volume = self.alloc(1, 304)
         self.run_on(1, f"pvesm snapshot add {volume} daily")
