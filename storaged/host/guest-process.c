@@ -108,6 +108,23 @@ const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size)
         return buf;
 }
 
+/* The name comes first, because the command line of a process that hangs may block its reader. */
+static int is_task(void *part, pid_t pid)
+{
+        AUTO(freep) char *name = NULL, *title = NULL;
+
+        return read_proc(pid, "comm", &name, NULL) >= 0 && str_skip(name, "task UPID:") &&
+               read_proc(pid, "cmdline", &title, NULL) >= 0 && strstr(title, part);
+}
+
+bool guest_process_has_task(unsigned vmid, const char *type)
+{
+        char part[64];
+
+        (void) snprintf(part, sizeof(part), ":%s:%u:", type, vmid);
+        return procfs_each_process(is_task, part) != 0;
+}
+
 static bool is_below(const char *path, const char *root)
 {
         const char *rest = path ? str_skip(path, root) : NULL;

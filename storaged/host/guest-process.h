@@ -21,6 +21,8 @@ bool guest_process_is_qemu(pid_t pid);
 const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size);
 /* Whether there may be a QEMU. On the real system (root ""), it reads nothing that a hung process could block. */
 bool guest_process_any_qemu(const char *root);
+/* Whether a task of Proxmox VE, such as "qmsnapshot", may be running for this guest. */
+bool guest_process_has_task(unsigned vmid, const char *type);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
 #define GUEST_DEVICE_SIZE 24

@@ -443,6 +443,18 @@ const Need *guest_find_failed_disk(const Guest *g)
         return NULL;
 }
 
+bool guest_state_is_after_save(const char *state)
+{
+        return str_eq(state, "finish-migrate") || str_eq(state, "postmigrate");
+}
+
+bool guest_is_stalled(const Guest *g)
+{
+        if (guest_state_is_after_save(g->state))
+                return g->owner == GUEST_PVE && !str_eq(g->lock, "migrate") && guest_find_failed_disk(g);
+        return str_eq(g->state, "io-error");
+}
+
 bool guest_has_name(const Guest *g, const char *name)
 {
         bool is_number = name && !name[strspn(name, "0123456789")];

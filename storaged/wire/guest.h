@@ -185,6 +185,10 @@ const Need *guest_find_nvram(const Guest *g);
 const Need *guest_find_drive(const Guest *g, const char *volid);
 /* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */
 const Need *guest_find_failed_disk(const Guest *g);
+/* Whether QEMU has this run state once it has saved or sent a paused guest's memory. */
+bool guest_state_is_after_save(const char *state);
+/* Whether an I/O error has paused it, also if Proxmox VE has saved its memory since. */
+bool guest_is_stalled(const Guest *g);
 /* Whether that is its id, name or UUID. A number is always an id, because ACLs take it for one. */
 bool guest_has_name(const Guest *g, const char *name);
 

@@ -9,6 +9,9 @@
 #include "wire/json-build.h"
 #include "wire/json.h"
 
+#define RELEASE_POLL_USEC (250 * USEC_PER_MSEC)
+#define RELEASE_WAIT_USEC (10 * USEC_PER_SEC) /* other guests are waiting, and the next look continues it */
+
 static const struct {
         const char *state; /* of QEMU, from which it is resumed */
         unsigned wait_s;   /* for the turn */
@@ -60,18 +63,37 @@ int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct s
         return r < 0 ? r : job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
 }
 
+static int ask_to_resume(Job *j, const GuestControl *c, json_object **ret, struct storaged_error *err)
+{
+        json_object *args = TEXTS("from", reasons[c->reason].state);
+
+        if (c->reason == PAUSE_IO_ERROR && c->guest->owner == GUEST_PVE) {
+                args = json_with(args, "vmid", json_object_new_uint64(c->guest->vmid));
+                args = json_with(args, "release", json_object_new_boolean(guest_state_is_after_save(c->guest->state)));
+        }
+        return job_guest_agent(j, c->guest, c->monitor, "resume", args, ret, err);
+}
+
 int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
 {
         const char *from = reasons[c->reason].state, *found;
         AUTO_JSON *answer = NULL;
-        int r = job_guest_await_turn(j, c, err)
-                        ?: job_guest_agent(j, c->guest, c->monitor, "resume", TEXTS("from", from), &answer, err);
+        int r = job_guest_await_turn(j, c, err) ?: ask_to_resume(j, c, &answer, err);
+        uint64_t end_usec = now_usec() + RELEASE_WAIT_USEC;
 
+        while (r >= 0 && str_eq(json_get_string(answer, "status"), "releasing") && now_usec() < end_usec) {
+                json_object_put(TAKE(answer));
+                r = job_sleep(j, RELEASE_POLL_USEC, err) ?: ask_to_resume(j, c, &answer, err);
+        }
         guest_control_deinit(c);
         found = json_get_string(answer, "status");
         if (r < 0 || str_eq(found, from))
                 return r;
         if (str_eq(found, "migrating"))
                 return error_set(err, -EBUSY, "it is being migrated");
+        if (str_eq(found, "saving"))
+                return error_set(err, -EBUSY, "Proxmox VE is changing its snapshots, or hibernating it");
+        if (str_eq(found, "releasing"))
+                return error_set(err, -EBUSY, "QEMU has to read its memory once more: wait for that");
         return error_set(err, -EALREADY, "its state has changed meanwhile");
 }

@@ -38,5 +38,5 @@ int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err);
 int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *err);
 /* If the guest runs, calls `note` and pauses it. `note` may be NULL; it records that the caller has to resume it. */
 int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err);
-/* Ends the turn. -EALREADY: the guest is not paused for such a reason; -EBUSY: it is being migrated. */
+/* Ends the turn. -EALREADY: the guest is not paused for such a reason; -EBUSY: it is being migrated or saved. */
 int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err);

@@ -28,7 +28,7 @@ static void drop(Pauses *pauses, size_t i)
 static bool may_be_paused(const Inventory *guests, const char *id)
 {
         INVENTORY_EACH (g, guests)
-                if (str_eq(g->id, id) && g->is_running && (!g->state || str_eq(g->state, "io-error")))
+                if (str_eq(g->id, id) && g->is_running && (!g->state || guest_is_stalled(g)))
                         return true;
         return false;
 }
@@ -52,7 +52,7 @@ int pauses_keep(Core *c, const Inventory *guests)
                         drop(c->pauses, i);
         /* Until pauses_note() has judged it, an alarm from before a restart must not end. */
         INVENTORY_EACH (g, guests)
-                if (str_eq(g->state, "io-error") && !find(c, g) && !add(c->pauses, g))
+                if (guest_is_stalled(g) && !find(c, g) && !add(c->pauses, g))
                         return -ENOMEM;
         return 0;
 }

@@ -186,6 +186,10 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                         r = check_owner(j, g, v->volid, err);
         if (r < 0)
                 return r;
+        /* After an unfinished hibernation, its next start would load the saved memory over newer disks. */
+        if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
+                return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
+                                 g->lock);
         GUEST_EACH_NEED (disk, g) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
@@ -225,7 +229,9 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
 
         if (may_write && round->mode == RESUME_NOW && (is_skipped || round->only_flushes))
                 flush(j, g);
-        if (is_skipped)
+        if (is_skipped && str_eq(g->state, "finish-migrate"))
+                (void) error_set(why, -EPERM, "only storaged can resume it: take it out of the policy's --skip");
+        else if (is_skipped)
                 (void) error_set(why, -EPERM, "the policy skips it");
         if (is_skipped || !may_write)
                 return OUTCOME_WAITING;
@@ -244,7 +250,7 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
         int r = job_read_policy(j, &round.policy, err) ?: job_inventory_here(j, &query, &round.guests, err);
 
         INVENTORY_EACH (g, &round.guests) {
-                bool is_paused = str_eq(g->state, "io-error");
+                bool is_paused = guest_is_stalled(g);
 
                 if (r < 0 || g->pid != pid)
                         continue;
@@ -277,7 +283,7 @@ static int handle_all(Job *j, Round *round, struct storaged_error *err)
         if (r >= 0 && pauses_keep(job_get_core(j), &round->guests) < 0)
                 r = error_oom(err);
         INVENTORY_EACH (g, &round->guests)
-                if (r >= 0 && str_eq(g->state, "io-error") && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
+                if (r >= 0 && guest_is_stalled(g) && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
                         r = error_oom(err);
         if (round->paused.n > 0)
                 qsort_r(round->paused.items, round->paused.n, sizeof(Paused), by_order, &round->policy);

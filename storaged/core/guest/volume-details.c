@@ -179,7 +179,7 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
             json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
             json_add_bool01(row, "open", need_is_in_use(g, n)) < 0 ||
             (volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
-            (str_eq(g->state, "io-error") && json_add_bool01(row, "io-error", true) < 0))
+            (guest_is_stalled(g) && json_add_bool01(row, "io-error", true) < 0))
                 return -ENOMEM;
         return json_add_string(row, "state", state);
 }

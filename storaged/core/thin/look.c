@@ -253,7 +253,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         struct storaged_error err = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         AUTO_JSON *question = make_question(c->thin, g), *answer = NULL;
-        bool has_grown = g->has_grown, may_resume;
+        bool has_grown = g->has_grown, is_paused, may_resume;
         const char *state;
         int r;
 
@@ -275,7 +275,9 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         state = json_get_string(answer, "state");
         if (state)
                 note_arrival(c->thin, g, str_eq(state, "inmigrate"));
-        may_resume = str_eq(state, "io-error") && !needs_growth(c->thin, g);
+        is_paused = str_eq(state, "io-error") ||
+                    (guest_state_is_after_save(state) && json_get_bool(answer, "failed", false));
+        may_resume = is_paused && !needs_growth(c->thin, g);
         g->is_stalled = may_resume && !has_grown;
         if (may_resume)
                 resume(j, g);
@@ -284,7 +286,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
         if (has_grown || may_resume || str_eq(state, "inmigrate") || (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
                 thin_look_at(g, now_usec() + AGAIN_USEC);
-        else if (r < 0 || str_eq(state, "io-error"))
+        else if (r < 0 || is_paused)
                 thin_look_at(g, now_usec() + AFTER_FAILURE_USEC);
         if (r == -ESRCH)
                 thin_search_guests(c);

@@ -6,6 +6,9 @@
  *   state    → {"status": running, paused, io-error, or another word}
  *   suspend
  *   resume   if its status is "from" → {"status"} before that; "migrating" if a migration forbids it
+ *
+ * With the "vmid" of a guest of Proxmox VE, resume may also answer "saving". With "release", it leads the guest out of
+ * finish-migrate, and must be repeated while it answers "releasing".
  */
 #include "helpers/guest/qmp.h"
 

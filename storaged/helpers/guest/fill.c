@@ -166,6 +166,7 @@ int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct s
                             ?: add_drive(q, (pid_t) json_get_int(guest, "pid", 0), block, find_lowest(stats, block),
                                          disks, rows, err);
         r = r ?: json_add_string(answer, "state", json_get_string(status, "status"));
+        r = r ?: json_add_bool01(answer, "failed", qmp_has_failed_disk(blocks));
         if (r < 0)
                 return guest_process_has_ended(guest, 0) ? error_set(err, -ESRCH, "it is no longer running") : r;
         *ret = TAKE(answer);

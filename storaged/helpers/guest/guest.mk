@@ -17,3 +17,5 @@ $(B)/storaged-relay: $(patsubst %.c,$(B)/obj/%.o,$(wildcard storaged/helpers/rel
 install: install-guest
 install-guest: $(B)/storaged-relay $(B)/storaged-guest $(B)/storaged-libvirt
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
+
+$(B)/tests/unit/core/test-resume-saved: $(B)/obj/storaged/helpers/guest/control.o

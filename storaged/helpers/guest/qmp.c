@@ -117,16 +117,21 @@ static int execute(Qmp *q, const char *command, json_object *args, json_object *
         return 0;
 }
 
+bool qmp_has_failed_disk(json_object *blocks)
+{
+        JSON_EACH (block, blocks)
+                if (!str_eq(json_get_string(block, "io-status") ?: "ok", "ok"))
+                        return true;
+        return false;
+}
+
 /* `stop` flushes all images, even if the guest is already paused, and leaves its state as it is. */
 static int flush_if_failed(Qmp *q, struct storaged_error *err)
 {
         AUTO_JSON *blocks = NULL;
         int r = execute(q, "query-block", NULL, &blocks, err);
 
-        JSON_EACH (block, blocks)
-                if (!str_eq(json_get_string(block, "io-status") ?: "ok", "ok"))
-                        return execute(q, "stop", NULL, NULL, err);
-        return r;
+        return qmp_has_failed_disk(blocks) ? execute(q, "stop", NULL, NULL, err) : r;
 }
 
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)

@@ -19,6 +19,8 @@ DEFINE_CLEANUP(Qmp *, qmp_free)
  * If a disk has failed, "cont" flushes first, or QEMU could lose later writes (decision 0076).
  */
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err);
+/* `blocks`: the answer to "query-block", or NULL. */
+bool qmp_has_failed_disk(json_object *blocks);
 
 /* For events only. None of these waits: poll the descriptor, and take messages until -ETIMEDOUT. */
 int qmp_new_listener(Qmp **ret, const char *path, pid_t pid);

@@ -10,7 +10,8 @@ import socket
 import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
-from harness import REPO, DaemonTest, main, run, wait_until
+from harness import REPO, DaemonTest, main, needs_program, needs_root, run, wait_until
+from qemuguest import QemuGuest, counts, small_storage, write_conf
 from test_claim import Claims
 from test_manage import Pve, install_plugin, is_managed
 
@@ -94,6 +95,35 @@ class Guards(DaemonTest):
             return self.error_of(f"$types->{{lvm}}->volume_export({{}}, 'ibm', undef, '{volume}', 'raw+size')")
         self.assertIn("use storagectl export", error("vm-100-disk-0.qcow2"))
         self.assertEqual(error("vm-100-disk-0"), "")
+
+
+@needs_root()
+@needs_program("qemu-system-x86_64")
+class Stalled(DaemonTest):
+    def test_a_guest_whose_memory_was_sent_is_named_and_resumed_only_if_storaged_sent_it(self):
+        def report():
+            return str(self.d.pvesm("guest", "resume", "--output-format", "json").json)
+        self.d.pvesm("guest", "policy", "--auto", "0")
+        fill = small_storage(self, self.d, "one")
+        volid = self.d.alloc("one")
+        os.makedirs(self.root + "/usr/sbin", exist_ok=True)
+        pathlib.Path(self.root, "usr/sbin/qm").touch(0o755)
+        write_conf(self.d, 4711, f"virtio0: {volid}\n")
+        guest = QemuGuest(self, self.d, 4711, [self.d.path(volid)], more=["-S"])
+        filler = fill()
+        guest.qmp("cont")
+        guest.wait_state("io-error")
+        os.unlink(filler)
+        guest.qmp("migrate", uri="exec:cat >/dev/null")
+        guest.wait_state("postmigrate")
+        wait_until(lambda: "run `qm resume`" in report(), "only the migration is in the way")
+        self.assertIn("GUEST_PAUSED", [p["code"] for p in self.d.get("/cluster/doctor")])
+        guest.qmp("migrate-set-parameters", max_bandwidth=(1 << 40) + 1)  # as storaged has left it before a crash
+        write_conf(self.d, 4711, f"virtio0: {volid}\nlock: suspending\n")
+        self.assertIn("qm unlock", report())
+        write_conf(self.d, 4711, f"virtio0: {volid}\nlock: snapshot\n")
+        self.assertIn("resumed", report())
+        counts(self.d.path(volid))
 
 
 class Rollback(Claims):
