@@ -134,6 +134,7 @@ use List::Util qw(min);
 use POSIX qw(ceil);
 
 my $STALL_SECONDS = 60;
+my $PAUSE_SECONDS = 600; # a pause flushes all disks
 my $OVERLAY_BYTES = 512 * 1024; # of an empty one
 
 BEGIN {
@@ -879,11 +880,52 @@ sub replace_top {
     return $reply;
 }
 
+# Returns what continues it. savevm-start also keeps storaged from resuming it; during a snapshot it is in effect already.
+sub pause_guest {
+    my ($vmid) = @_;
+    my $ask    = sub { return PVE::QemuServer::Monitor::mon_cmd($vmid, $_[0], timeout => $PAUSE_SECONDS) };
+    my $status = $ask->('query-status')->{status};
+
+    return undef if $status ne 'running' && $status ne 'io-error';
+    if (eval { $ask->('savevm-start'); 1 }) {
+        return sub { $ask->('savevm-end') };
+    }
+    return undef if $status ne 'running';
+    succeeds(sub { $ask->('stop') });
+    return sub { $ask->('cont') if $ask->('query-status')->{status} eq 'paused' };
+}
+
+# Once the top image has another name, Proxmox VE opens it a second time, and then closes the first. What the guest
+# allocates in between is lost. The guest runs then if its memory was saved, or if its only snapshot was deleted.
+sub pause_for_next_reopening {
+    no warnings qw(once redefine); ## no critic (ProhibitNoWarnings)
+    my ($glob) = grep { *{$_}{CODE} } \*PVE::QemuServer::VolumeChain::blockdev_replace, \*PVE::QemuServer::Blockdev::blockdev_replace;
+    my $replace = *{ $glob // return }{CODE};
+
+    *$glob = sub {
+        my (undef, $peer) = my @arguments = @_;
+        my $vmid = ref $peer ? $peer->{type} eq 'qmp' && $peer->{id} : $peer;
+
+        *$glob = $replace;
+        my $continue = $vmid && succeeds(sub { pause_guest($vmid) });
+        my $error    = eval { $replace->(@arguments); 1 } ? undef : $@;
+
+        succeeds($continue) if $continue;
+        die $error          if $error; ## no critic (RequireCarping)
+        return;
+    };
+    return;
+}
+
 sub volume_snapshot {
     my ($builtin, $scfg, $storeid, $volname, $snapname) = @_;
 
     # Its guest runs, so the usual way would only leave a failed task.
-    return chain_step($storeid, $volname, add => $snapname) if arguments_of('blockdev_external_snapshot');
+    if (arguments_of('blockdev_external_snapshot')) {
+        chain_step($storeid, $volname, add => $snapname);
+        pause_for_next_reopening();
+        return undef;
+    }
     my $reply = replace_top(snapshot => $builtin, $scfg, $storeid, $volname, $snapname);
 
     return chain_step($storeid, $volname, add => $snapname)
@@ -930,6 +972,7 @@ sub rename_snapshot {
             . ($to eq 'current' ? '' : ", and run 'qemu-img rebase -u' on the image above once the guest is stopped"),
     );
 
+    pause_for_next_reopening() if $to eq 'current';
     return 1 if $scfg->{path} && $is_done->();
     return step_after_merge($builtin, $scfg, $storeid, $volname, \%step);
 }

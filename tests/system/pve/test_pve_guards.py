@@ -23,6 +23,17 @@ sub PVE::QemuServer::Monitor::mon_cmd { +{ status => scalar readline IO::Socket:
 $types->{dir}->activate_volume('one', {}, '100/vm-100-disk-0.raw');
 close PVE::QemuServer::register_qmeventd_handle(100);"""
 
+# The end of `qm delsnapshot`, which fails. The second disk is on another storage.
+REOPEN = r"""sub PVE::QemuServer::MODULE::blockdev_replace { print STDERR 'replace '; die "failed\n" }
+sub PVE::QemuServer::Monitor::mon_cmd {
+    return { status => $state } if $_[1] eq 'query-status';
+    die 'VM snapshot already started' if $_[1] eq 'savevm-start' && $is_saved;
+    $state = 'paused' if $_[1] eq 'stop';
+    print STDERR "$_[1] ";
+}
+$types->{dir}->rename_snapshot({ path => 'two' }, 'two', '100/vm-100-disk-0.qcow2', 's1', 'current');
+eval { PVE::QemuServer::MODULE::blockdev_replace(undef, $peer) } or print STDERR $@ for 1, 2;"""
+
 
 def rollback_error(d, volid):
     return pveplugin.calls(d.root, ("volume_rollback_is_possible", volid, "s1"))[0].error or ""
@@ -55,6 +66,18 @@ class Guards(DaemonTest):
             with monitor.accept()[0] as question:
                 question.sendall(state)
         self.assertEqual(select.select([handle, monitor], [], [], 60)[0], [handle])
+
+    def test_a_guest_is_paused_while_its_image_is_open_twice(self):
+        self.d.add_dir("two", self.tmp + "/two", **{"snapshot-as-volume-chain": 1})
+        pveplugin.manage(self.root + "/etc/pve", "two")
+        self.d.alloc("two", 100, format="qcow2")
+        for module, peer, state, is_saved, expected in (
+                ("VolumeChain", "{ type => 'qmp', id => 100 }", "running", 1, "stop replace cont"),
+                ("VolumeChain", "{ type => 'qmp', id => 100 }", "suspended", 0, "replace"),
+                ("VolumeChain", "{ type => 'qsd', id => 100 }", "running", 0, "replace"),
+                ("Blockdev", "100", "io-error", 0, "savevm-start replace savevm-end")):
+            script = f"my ($peer, $state, $is_saved) = ({peer}, '{state}', {is_saved});" + REOPEN.replace("MODULE", module)
+            self.assertEqual(self.error_of(script), f"{expected} failed\nreplace failed\n")
 
     def test_without_storaged_a_rollback_is_refused_before_the_guest_is_stopped(self):
         question = ("volume_rollback_is_possible", self.disk, "s1")
