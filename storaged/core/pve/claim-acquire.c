@@ -20,6 +20,7 @@
 #include "core/volume/access.h"
 #include "core/volume/lapse.h"
 #include "core/volume/migrate.h"
+#include "core/volume/volume-job.h"
 #include "wire/json-rows.h"
 
 #define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
@@ -294,6 +295,16 @@ static bool may_have_obstacle(const Claim *c, const VolumeRecords *v)
                (volume_get_place(v, c->core->node) != HELD_HERE || v->ticket.state != TICKET_NONE);
 }
 
+/* The node that holds the volume together with this one, if it is offline; or NULL. */
+static const char *find_lost_partner(const Claim *c, const VolumeRecords *v)
+{
+        const char *others[2];
+
+        if (!volume_is_held_by(v, c->core->node) || volume_list_other_holders(v, c->core->node, others) == 0)
+                return NULL;
+        return is_online(c->core, others[0]) ? NULL : others[0];
+}
+
 /* The takeover itself has to wait until the guest is stopped: its fence could hit that guest. */
 static int check_lost_partner(Job *j, const Claim *c, const char *node, struct storaged_error *err)
 {
@@ -309,21 +320,30 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
         AUTO(freep) VolumeRecords *v = NULL;
         const Claim *c = data;
         const VolumeAccess change = { TO_CHANGE, c->core->node };
-        const char *others[2];
+        const char *partner;
         int r = job_read_records(j, c->volid, &v, err);
 
         (void) ret;
         if (r < 0)
                 return r;
-        if (volume_is_held_by(v, change.node) && volume_list_other_holders(v, change.node, others) > 0 &&
-            !is_online(c->core, others[0]))
+        partner = find_lost_partner(c, v);
+        if (partner)
                 return volume_access_check_holds(&v->holds, c->volid, &change, err)
-                               ?: check_lost_partner(j, c, others[0], err);
+                               ?: check_lost_partner(j, c, partner, err);
         if (may_have_obstacle(c, v)) {
                 free(TAKE(v));
                 r = clear(j, c, err) ?: job_read_records(j, c->volid, &v, err);
         }
         return r < 0 ? r : volume_access_next(v, &change, err);
+}
+
+/* A takeover under a running guest: only where no fence could hit that guest. */
+static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
+{
+        const StorageConfig *s = config_find(c->core->config, c->storage);
+        const char *node = find_lost_partner(c, v);
+
+        return node && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE) && is_worth_retrying(j, c, node);
 }
 
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -335,6 +355,8 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
         (void) ret;
         if (!c->options.reclaim) {
                 r = job_read_lease(j, c->volid, &records, err);
+                if (r >= 0 && volume_op_has(&volume_ops[c->call.op], OP_LIVE) && may_drop_partner(j, c, records))
+                        return clear(j, c, err);
                 if (r >= 0 && records->ticket.state != TICKET_NONE)
                         r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
                 if (r >= 0 && volume_may_have_lapsed(records, NULL))

@@ -19,12 +19,13 @@ from qemuguest import QemuGuest, write_conf
 class Claims(ClusterTest):
     storage_type = "dir"
     arguments = ()
+    properties = {}
 
     def setUp(self):
         super().setUp()
         self.n1, self.n2, self.n3 = self.start_all(*self.arguments)
         os.makedirs(self.tmp + "/pool")
-        self.n1.d.post("/storage", type=self.storage_type, storage="pool", path=self.tmp + "/pool", shared=1)
+        self.n1.d.post("/storage", type=self.storage_type, storage="pool", path=self.tmp + "/pool", shared=1, **self.properties)
         for n in self.nodes:
             wait_until(lambda n=n: "pool" in [r["storage"] for r in n.d.get("/storage")], f"{n.name} sees the storage")
             for m in self.nodes:

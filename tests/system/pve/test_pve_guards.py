@@ -166,6 +166,33 @@ class Rollback(Claims):
         self.assertEqual(self.holders(), ["n1", "n3"])
 
 
+class LostPartner(Claims):
+    arguments = ("--gone-after", "12")
+    properties = {"snapshot-as-volume-chain": 1}
+
+    def test_a_live_snapshot_ends_a_migration_whose_other_node_is_gone(self):
+        n1, n3 = self.n1, self.n3
+        aborted, prepared, arrived, left = volumes = [n1.d.alloc("pool", vmid, format="qcow2") for vmid in range(101, 105)]
+        for vmid, self.volid in enumerate(volumes, 101):
+            source, target = (n3, n1) if self.volid == arrived else (n1, n3)
+            conf = write_conf(self.shared, vmid, f"virtio0: {self.volid}\n", source.name)
+            self.activate(target, source)
+            if self.volid in (arrived, left):
+                os.unlink(conf)
+                write_conf(self.shared, vmid, f"virtio0: {self.volid}\n", target.name)
+            self.run_guest(n1, vmid)
+            self.refused(self.ask(n1, "chain", step="add", snapname="s1"), 409)
+        n3.d.kill()
+        n3.kill_corosync()
+        wait_until(lambda: n1.online() == ["n1", "n2"], "n3 is out")
+        n1.d.pvesm("migrate", "abort", aborted)
+        wait_until(lambda: self.ask(n1, "prepare-rollback").status == 200, "n3 counts as gone", 90, 1)
+        self.refused(self.ask(n1, "chain", step="add", snapname="s1"), 409)
+        for self.volid in aborted, prepared, arrived:
+            self.must(n1, "chain", step="add", snapname="s1")
+            self.assertEqual(self.holders(), ["n1"])
+
+
 class Manage(Pve):
     def test_a_definition_that_only_proxmox_takes_is_not_managed(self):
         install_plugin(self.root)
