@@ -228,6 +228,20 @@ static int trim_running(Loan *l, const Need *drive)
 
 /* --- ending a loan */
 
+/* A task that we have waited for may go on under its `lock:`. It would wait only 5 s for the monitor that we hold. */
+static int lock_guest(Loan *l, const Guest *owner, int *ret_fd)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        int r = job_guest_lock(l->job, owner, ret_fd, l->err);
+
+        if (r >= 0 && l->guest && owner->vmid > 0)
+                r = job_inventory_of_configs(l->job, l->volid, &configs, l->err);
+        INVENTORY_EACH (g, &configs)
+                if (g->vmid == owner->vmid && g->lock)
+                        return -EAGAIN;
+        return r;
+}
+
 /* The guest's lock comes before the storage's, as in Proxmox VE. It also keeps a hot plug away. */
 static int trim(Loan *l)
 {
@@ -239,7 +253,7 @@ static int trim(Loan *l)
         if (l->guest && (!drive || !drive->node_name || l->guest->lock || is_libvirt(l)))
                 return -EAGAIN;
         if (owner)
-                r = job_guest_lock(l->job, owner, &config_lock, l->err);
+                r = lock_guest(l, owner, &config_lock);
         r = r ?: lock(l);
         if (r < 0)
                 return r;
@@ -373,7 +387,7 @@ static int trim_surplus(Loan *l, const ThinPace *pace)
         if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||
             !(is_libvirt(l) ? drive->slot : drive->node_name))
                 return -EAGAIN;
-        r = job_guest_lock(l->job, l->guest, &config_lock, l->err) ?: lock(l);
+        r = lock_guest(l, l->guest, &config_lock) ?: lock(l);
         r = r ?: check_no_record(l) ?: find_cut(l, drive, pace);
         if (r < 0 || l->cut == 0)
                 return r;

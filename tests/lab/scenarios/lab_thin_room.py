@@ -411,14 +411,33 @@ class Proxmox(RoomCase):
         self.assertLess(self.mib(self.thin), 120)
         self.io(self.thin, "read -P 4 0 80M")
 
-    def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
-        self.restart(1, "loan.paused=kill")
+    def borrow_under_guest(self):
+        """The task ends when /run/job is written."""
         calls = ("vdisk_alloc", "ibm", self.vmid, "qcow2", None, 512 << 10), ("activate_volumes", [self.thin]), ("run_job", "cat /run/job")
-        self.sh(f"mkfifo /run/job; setsid {shlex.join(pveplugin.command(*calls, top='/share/plugin'))} > /run/job.log 2>&1 < /dev/null &")
+        self.sh(f"rm -f /run/job; : > /run/job.log; mkfifo /run/job;"
+                f" setsid {shlex.join(pveplugin.command(*calls, top='/share/plugin'))} > /run/job.log 2>&1 < /dev/null &")
         wait_until(lambda: self.sh("wc -l < /run/job.log") == "2", "the job has begun", PATIENCE, 0.5)
         guest = Filler(self, self.thin, 28)
         self.addCleanup(guest.end, 1)
         guest.start(1)
+        return guest
+
+    def test_a_task_that_locks_the_guest_meanwhile_keeps_its_monitor(self):
+        conf, lock = f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf", f"/run/lock/qemu-server/lock-{self.vmid}.conf"
+        waits = f"ls -l /proc/$(cat /run/storaged.pid)/fd | grep -q {lock}"
+        self.borrow_under_guest()
+        self.addCleanup(self.sh, f"rm -f {conf}")
+        self.sh(f"mkdir -p $(dirname {conf} {lock}); echo 'virtio0: {self.thin}' > {conf}")
+        self.sh(f"(flock 9; : > /run/job; until {waits}; do sleep 0.2; done; echo 'lock: snapshot' >> {conf}) 9> {lock}")
+        self.sh(f"while {waits}; do sleep 0.2; done")
+        self.assertGreater(self.mib(self.thin), 512)
+        self.sh(f"sed -i /^lock/d {conf}")
+        self.wait_returned()
+        self.assertLess(self.mib(self.thin), 256)
+
+    def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
+        self.restart(1, "loan.paused=kill")
+        guest = self.borrow_under_guest()
         self.sh(": > /run/job")
         guest.wait_state("paused")
         self.assertGreater(self.mib(self.thin), 512)
