@@ -338,11 +338,12 @@ class Cluster(IscsiCase):
 
     def guest_migrates_on_a_lun(self):
         guest = Counter(self.lab, "counter", self.sh(f"pvesm activate {VOLUME} > /dev/null; pvesm path {VOLUME}"))
-        guest.start(1)
-        self.refused(f"pvesm activate {VOLUME}", "n1", 2)
         self.sh("pvesm add multipath twin --content images")
         for n in 1, 2:
             self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", n)
+        guest.start(1)
+        for volume in VOLUME, f"twin:{san.wwid(1)}":
+            self.refused(f"pvesm activate {volume}", "n1", 2)
         self.sh("pvesm remove twin")
         self.refused(f"pvesm deactivate {VOLUME}", "guest")
         self.sh(f"pvesm migrate prepare {VOLUME} --target n2")

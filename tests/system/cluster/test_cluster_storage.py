@@ -186,6 +186,8 @@ class Doctor(Nodes):
         for n in self.nodes:
             wait_until(lambda n=n: n.d.request("GET", n.d.at("pool", "/status")).status == 200, f"{n.name} has it")
             n.d.settled("pool", "active")
+            wait_until(lambda n=n: os.path.exists(f"{self.shared}/priv/storaged/fencing/node-{n.name}.json"), f"{n.name} has its record")
+        n1.d.pvesm("set", "pool", "--content", "images,iso")  # a plain directory does not announce those records
         r = n1.d.pvesm("doctor", "--all", check=False)
         self.assertEqual(r.rc, 0, r.out + r.err)
         self.assertIn("0 problems", r.out)
