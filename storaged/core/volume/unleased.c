@@ -96,8 +96,8 @@ static bool frees_snapshots(const VolumeJob *v)
                 v->op == &volume_ops[VOLUME_CHECK_DELETE_SNAPSHOT]);
 }
 
-/* The name of a snapshot of the volume that is open on that node; or NULL. */
-static const char *find_open_snapshot(const NodeAnswer *a, const VolumeJob *v)
+/* The name of a snapshot of the volume that is active, or even open, on that node; or NULL. */
+static const char *find_snapshot(const NodeAnswer *a, const VolumeJob *v, bool is_open)
 {
         const char *name = volname_canonical(v->volname);
         const size_t n_stem = strlen(name) - (str_ends_with(name, ".qcow2") ? strlen(".qcow2") : 0);
@@ -106,7 +106,7 @@ static const char *find_open_snapshot(const NodeAnswer *a, const VolumeJob *v)
                 const char *lv = json_get_string(row, "lv") ?: "", *layer = str_skip(lv, "snap_");
 
                 if (layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_' &&
-                    json_get_uint(row, "open", 0) > 0)
+                    (!is_open || json_get_uint(row, "open", 0) > 0))
                         return lv;
         }
         return NULL;
@@ -129,9 +129,9 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
         r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
         for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
-                if (find_open_snapshot(one, v))
+                if (find_snapshot(one, v, true))
                         return error_set(err, -EBUSY, "volume %s:%s is open on node %s by %s; stop that first",
-                                         v->storage, find_open_snapshot(one, v), one->node, "a reader");
+                                         v->storage, find_snapshot(one, v, true), one->node, "a reader");
         return r;
 }
 
@@ -172,7 +172,7 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
 /* A change also concerns the volume's snapshots. */
 static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
 {
-        return (volume_op_has(v->op, OP_WRITES) && find_open_snapshot(a, v)) ||
+        return (volume_op_has(v->op, OP_WRITES) && find_snapshot(a, v, true)) ||
                group_is_open(a, volname_canonical(v->volname));
 }
 
@@ -220,7 +220,7 @@ static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
                 return false;
         active = json_get(answers.items[0].data, "active");
         return active && !json_find_row(active, "lv", volname_canonical(v->volname)) &&
-               !find_open_snapshot(&answers.items[0], v);
+               !find_snapshot(&answers.items[0], v, false);
 }
 
 /* If this fails, no node counts as fenced. */

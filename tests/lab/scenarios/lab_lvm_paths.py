@@ -135,13 +135,16 @@ class Paths(ThinCase):
         guest.finish()
 
     def test_a_node_without_paths_stops_only_changes_of_its_own_devices(self):
-        volume, mapped = self.alloc(2, 316), self.alloc(2, 317)
+        volume, mapped, layered = self.alloc(2, 316), self.alloc(2, 317), self.alloc(2, 320)
+        self.run_on(2, f"pvesm snapshot add {layered} daily")
+        self.run_on(1, f"pvesm activate {layered} --snapname daily")
         self.run_on(1, f"lvchange -ay -K ibm/{mapped[4:]}; udevadm settle")
         with self.without_paths():
             self.wait_for("pvesm status --storage ibm --output-format json | grep unresponsive")
             for command in f"resize {volume} 16M", f"snapshot add {volume} daily", f"free {volume}":
                 self.tell("during", f"{command}: {self.timed(2, 'pvesm ' + command):.1f} s")
-            self.refused(2, f"pvesm free {mapped}", "node 'n1' may still have devices")
+            for command in f"free {mapped}", f"snapshot remove {layered} daily":
+                self.refused(2, "pvesm " + command, "node 'n1' may still have devices")
 
     def test_the_administrator_learns_of_a_mark_before_a_guest_needs_room(self):
         guest = self.writer(318)
