@@ -20,7 +20,7 @@ static void check_fencing(Doctor *d, const char *id)
             job_roster_load(d->job, &roster, &ignored) < 0)
                 return;
         if (roster.is_cluster && roster.nodes.n > 1 && !roster.options.is_automatic && !roster.options.follows_pve_ha)
-                doctor_row(d, "warning", "THIN_FENCING_MANUAL", id,
+                doctor_row(d, "info", "THIN_FENCING_MANUAL", id,
                            pve_is_host(d->core) ? "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg"
                                                 : "give each node a watchdog, and run `pvesm fencing set --mode auto`",
                            "if a node is lost while it changes the volume group, no thin disk can grow until you "
