@@ -167,8 +167,8 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         if (r == -ESRCH)
                 return error_set(err, r, "guest %s stopped during the move: repeat it", guest->id);
         move_finish_pass(m);
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0 && !driver->allocates) /* for the guest, until the watcher has taken over */
-                r = room_need(j, d, d->room + d->plan.thin_step, err);
+        MOVE_EACH_DISK_WHILE (d, m, r >= 0 && !driver->allocates)
+                r = room_add_for_guest(j, d, err);
         if (r >= 0 && !driver->allocates)
                 r = announce_if_unchanged(j, m, err);
         if (r < 0)

@@ -59,3 +59,14 @@ int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_erro
                 *ret = json_get_uint(answer, "end", 0);
         return r;
 }
+
+int room_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const uint64_t step = d->plan.thin_step;
+        uint64_t end = 0;
+
+        if (step == 0 || room_read_end(j, d, &end, &ignored) < 0 || end == 0)
+                end = d->room;
+        return room_need(j, d, MIN(d->room + step, end + 2 * step), err);
+}
