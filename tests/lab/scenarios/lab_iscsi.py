@@ -342,8 +342,9 @@ class Cluster(IscsiCase):
         for n in 1, 2:
             self.refused(f"pvesm activate twin:{san.wwid(1)}", "same LUN.*n1", n)
         guest.start(1)
-        for volume in VOLUME, f"twin:{san.wwid(1)}":
-            self.refused(f"pvesm activate {volume}", "n1", 2)
+        self.refused(f"pvesm activate {VOLUME}", "n1", 2)
+        for n in 1, 2:
+            self.refused(f"pvesm activate twin:{san.wwid(1)}", "(same LUN|in use by guest counter).*n1", n)
         self.sh("pvesm remove twin")
         self.refused(f"pvesm deactivate {VOLUME}", "guest")
         self.sh(f"pvesm migrate prepare {VOLUME} --target n2")
