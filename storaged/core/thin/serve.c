@@ -50,9 +50,6 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         }
         if (d->guest && (size != d->fill.size || limit != d->listed_limit)) {
                 d->fill.is_exact = false;
-                /* Its guest may have been stopped for the resize, whose own writes must not count as the guest's. */
-                if (limit != d->listed_limit && limit > d->measured_limit)
-                        d->is_written = d->is_counted = false;
                 thin_look_at(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");

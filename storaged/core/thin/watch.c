@@ -174,7 +174,20 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
                 d->is_measured = false;
 }
 
-static void plan_disk(ThinDisk *d, uint64_t now)
+/* No event tells of a guest's end, so the writes may be those of a resize or a repair that came after it. */
+static bool needs_room(Core *c, const ThinDisk *d)
+{
+        AUTO(freep) char *started = NULL;
+
+        if (!d->guest || !d->is_written || thin_get_wanted(&d->fill, &d->storage->pace) == 0)
+                return false;
+        if (guest_process_get_start((pid_t) d->guest->process.pid, &started) != -ESRCH)
+                return true;
+        thin_search_guests(c);
+        return false;
+}
+
+static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
 {
         ThinGuest *g = d->guest;
 
@@ -190,7 +203,7 @@ static void plan_disk(ThinDisk *d, uint64_t now)
         if (needs_trace(d, now))
                 d->is_measured = false;
         thin_update_limit(d);
-        if (d->is_behind || (d->is_written && thin_get_wanted(&d->fill, &d->storage->pace) > 0)) {
+        if (d->is_behind || needs_room(c, d)) {
                 d->wanted_usec = d->wanted_usec ?: now;
         } else {
                 d->wanted_usec = 0;
@@ -214,7 +227,7 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         (void) data;
         VEC_EACH (d, &w->disks) {
                 plan_reduction(c, d, now);
-                plan_disk(d, now);
+                plan_disk(c, d, now);
         }
         VEC_EACH (s, &w->storages) {
                 thin_serve(c, *s);
