@@ -419,19 +419,45 @@ static int host_setup(Act *a)
         return host_lvm_use_lockd(a->host, a->err);
 }
 
-/* Removes the device of a volume that was removed, renamed or resized on another node. */
+/* The kernel has the UUID without its dashes. */
+static uint64_t hash_uuid(const char *uuid)
+{
+        uint64_t hash = 0;
+
+        for (const char *p = uuid; *p; p++)
+                if (*p != '-')
+                        hash = hash * 131 + (unsigned char) *p;
+        return hash & INT64_MAX;
+}
+
+static int add_written(void *written, const char *lv, const DmDevice *d)
+{
+        const char *uuid;
+
+        if (d->n_open == 0 || d->is_read_only || d->is_error || !dm_is_of_vg(d, "", &uuid))
+                return 0;
+        return json_add_uint(written, lv, hash_uuid(uuid));
+}
+
+/*
+ * Removes the device of a volume that was removed, renamed or resized on another node. After an lvrename elsewhere the
+ * device has its old name, so the answer has all that may be written to here: {NAME: its "inode"}.
+ */
 static int forget(Act *a)
 {
-        const char *volume = arg(a, "volume");
+        const char *volume = arg(a, "volume") ?: "";
         struct storaged_volname vol = { .size = sizeof(vol) };
+        const bool is_volume = a->host->parse_volname(a->host->handle, volume, &vol, NULL) == 0;
         DmDevice d;
-        int r;
+        int r = dm_lookup(a->l->vg, is_volume ? vol.name : volume, &d, a->err);
 
-        r = a->host->parse_volname(a->host->handle, volume ? volume : "", &vol, a->err);
+        a->answer = json_object_new_object();
         if (r == 0)
-                r = dm_lookup(a->l->vg, vol.name, &d, a->err);
+                r = dm_each(a->l->vg, "", add_written, a->answer, a->err);
         if (r < 0 || !d.exists) /* the usual case, without reading the VG */
                 return r;
+        if (!is_volume) /* the device of an LV that was named by hand is not ours to remove */
+                return a->host->parse_volname(a->host->handle, volume, &vol, a->err);
         r = vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err);
         /* The calling node has the lease, or nobody: an active device here is a leftover. */
         return r < 0 ? r : lvm_deactivate(a->l, vol.name, a->err);
@@ -442,15 +468,12 @@ static int identify_volume(Act *a)
 {
         int r = vg_refresh(&a->l->state, &a->l->cmd, a->l->vg, a->err);
         const VgLv *lv = vg_find(&a->l->state, arg(a, "volume") ?: "");
-        uint64_t hash = 0;
 
         if (r < 0)
                 return r;
-        for (const char *p = lv ? lv->uuid : ""; *p; p++)
-                hash = hash * 131 + (unsigned char) *p;
         a->answer = json_object_new_object();
-        return json_add_uint(a->answer, "inode", hash & INT64_MAX) < 0 ? error_set(a->err, -ENOMEM, "out of memory")
-                                                                       : 0;
+        r = json_add_uint(a->answer, "inode", hash_uuid(lv ? lv->uuid : ""));
+        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
 }
 
 static int await_luns(Act *a)

@@ -18,6 +18,7 @@ typedef struct ActionCall {
         const char *user;      /* whose task it is; NULL: root@pam */
         uint64_t timeout_usec; /* 0: as declared; a long action has none */
         bool is_direct;        /* a long one gets no task of its own and replies with its result: a step of a task */
+        bool needs_activation; /* of its storage, first */
         void (*log)(void *userdata, int level, const char *text); /* of a direct call without a storage; or NULL */
 } ActionCall;
 

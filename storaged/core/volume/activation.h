@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Activation, hand-over and takeover: leases and tickets around the plugin's calls. For this room only. */
+#include "core/nodes/everywhere.h"
 #include "core/volume/volume-job.h"
 
 /* Carries out a VolumeJob with OP_LEASED, which has its lock and its records. */
@@ -22,3 +23,5 @@ int handover_run(Job *j, VolumeJob *v, json_object **ret, struct storaged_error 
 int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err);
 /* same-file.c: before a lease or a change. Sets v->inode. -EBUSY: another node holds it under another name. */
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err);
+/* The same for an LV, by what the other nodes have answered to the action "forget". That needs no lease. */
+int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, struct storaged_error *err);

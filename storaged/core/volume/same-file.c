@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A lease goes by name, but people rename and link the files and LVs that they have named themselves. */
+/* A lease goes by name, but people rename and link files, LVs and images. */
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -16,15 +16,21 @@ static const char *get_numbering_type(const VolumeJob *v)
         return s && s->type && type_find_action(s->type, "inode") ? s->type->name : NULL;
 }
 
-static int read_inode(Job *j, VolumeJob *v, const char *volname, json_object **ret, struct storaged_error *err)
+static int ask_for_number(Job *j, const VolumeJob *v, const char *volname, json_object **ret,
+                          struct storaged_error *err)
 {
         const struct storaged_pair volume = { "volume", volname };
-        const ActionCall action = {
-                get_numbering_type(v), "inode", v->storage, &volume, 1, .timeout_usec = v->op->timeout_s * USEC_PER_SEC
-        };
+        ActionCall action = { get_numbering_type(v), "inode", v->storage, &volume, 1 };
 
-        if (action.type)
-                return job_act_here(j, &action, ret, err);
+        action.needs_activation = !json_get(v->args, "follow");
+        action.timeout_usec = v->op->timeout_s * USEC_PER_SEC;
+        return job_act_here(j, &action, ret, err);
+}
+
+static int read_inode(Job *j, VolumeJob *v, const char *volname, json_object **ret, struct storaged_error *err)
+{
+        if (get_numbering_type(v))
+                return ask_for_number(j, v, volname, ret, err);
         return activation_call(j, v, v->op, "inode", TEXTS("volume", volname), ret, err);
 }
 
@@ -110,4 +116,25 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                                          v->volid, node, volid);
         }
         return r;
+}
+
+int job_same_device_check(Job *j, const VolumeJob *v, const Answers *written, struct storaged_error *err)
+{
+        const char *name = volname_canonical(v->volname);
+        AUTO_JSON *ours = NULL;
+
+        for (const NodeAnswer *one = written->items; one < written->items + written->n; one++) {
+                if (!json_object_is_type(one->data, json_type_object) || !get_numbering_type(v))
+                        continue;
+                json_object_object_foreach (one->data, lv, number) {
+                        if (!ours && ask_for_number(j, v, name, &ours, err) < 0)
+                                return err->code;
+                        if (json_object_equal(number, json_get(ours, "inode")) && !str_eq(lv, name))
+                                return error_set(
+                                        err, -EBUSY,
+                                        "'%s' is open on node '%s' under its old name '%s': stop its guest there",
+                                        v->volid, one->node, lv);
+                }
+        }
+        return 0;
 }

@@ -15,6 +15,7 @@
 #include "core/nodes/running.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
+#include "core/volume/activation.h"
 #include "core/volume/lease.h"
 #include "core/volume/managed.h"
 #include "core/volume/shared-disk.h"
@@ -86,7 +87,11 @@ static int ask_to_forget(Job *j, const VolumeJob *v, const char *type, json_obje
         for (NodeAnswer *one = ret->items; one < ret->items + ret->n; one++)
                 if (one->err.code < 0 && is_ruled_out(j, v, one->node, one->err.code))
                         one->err.code = 0;
-        return r < 0 && ret->n == 0 ? error_set(err, r, "%s", why.text) : 0;
+        if (r < 0 && ret->n == 0)
+                return error_set(err, r, "%s", why.text);
+        return unleased_can_be_active(v->core, config_find(v->core->config, v->storage))
+                       ? job_same_device_check(j, v, ret, err)
+                       : 0;
 }
 
 static bool frees_snapshots(const VolumeJob *v)
@@ -239,13 +244,13 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         char vg[128];
         int r;
 
-        if (v->is_lease_only || !unleased_can_be_active(v->core, s))
+        if (!unleased_can_be_active(v->core, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
         r = job_aside(j, load_fenced, (void *) &fenced, err)
                     ?: ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++)
-                if (answers.items[i].err.code < 0)
+                if (answers.items[i].err.code < 0 && !v->is_lease_only) /* such a device is never removed */
                         r = check_refusal(j, v, vg, &answers.items[i], is_forced, err);
         return r;
 }

@@ -34,6 +34,19 @@ class Others(ThinCase):
         self.run_on(1, "pvesm deactivate ibm:wiki")
         self.run_on(2, "pvesm activate ibm:vm-200-disk-0; pvesm deactivate ibm:mail")
 
+    def test_a_renamed_volume_is_refused_only_while_its_old_name_is_open(self):
+        self.run_on(1, "for i in 210 211 212; do pvesm alloc ibm $i vm-$i-disk-0 8M --format raw; done; "
+                       "pvesm activate ibm:vm-210-disk-0; lvchange -ay -K ibm/vm-211-disk-0")
+        for old, new in ("vm-210-disk-0", "vm-220-disk-0"), ("vm-211-disk-0", "shop"):
+            with self.opened(1, old):
+                self.run_on(2, f"lvrename ibm {old} {new}; pvesm activate ibm:vm-212-disk-0")
+                commands = ["activate {}", "activate {} --force"] + (["free {}", "resize {} 16M"] if new != "shop" else [])
+                for command in commands:
+                    self.refused(2, "pvesm " + command.format("ibm:" + new), f"node 'n1' under its old name '{old}'")
+            self.run_on(2, f"pvesm activate ibm:{new}; pvesm deactivate ibm:{new}")
+        self.run_on(1, "pvesm deactivate ibm:vm-210-disk-0; dmsetup remove ibm-vm--211--disk--0")
+        self.run_on(2, "pvesm deactivate ibm:vm-212-disk-0")
+
     def snapshot_on_node_2(self, vmid):
         volume, lv = self.alloc(1, vmid, "1G"), f"snap_vm-{vmid}-disk-0_daily.qcow2"
         self.run_on(1, f"pvesm snapshot add {volume} daily")
