@@ -2,6 +2,7 @@
 /* Whether guests with thin disks can start on all nodes of their storage, and outlast the loss of another node. */
 #include <errno.h>
 
+#include "cluster/membership.h"
 #include "core/doctor/doctor.h"
 #include "core/fencing/roster.h"
 #include "core/pve/host.h"
@@ -10,6 +11,17 @@
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
 #include "wire/volname.h"
+
+/* Of two nodes, the survivor has no majority: its watchdog would reset it, too. */
+static const char *advise_on_fencing(const Core *c, const Roster *roster)
+{
+        if (pve_is_host(c))
+                return "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg";
+        if (roster->nodes.n + membership_get_device_votes(c->members) < 3)
+                return "first add a third node or a quorum device, and watchdogs; only then run `pvesm fencing set "
+                       "--mode auto`";
+        return "give each node a watchdog, and run `pvesm fencing set --mode auto`";
+}
 
 static void check_fencing(Doctor *d, const char *id)
 {
@@ -20,9 +32,7 @@ static void check_fencing(Doctor *d, const char *id)
             job_roster_load(d->job, &roster, &ignored) < 0)
                 return;
         if (roster.is_cluster && roster.nodes.n > 1 && !roster.options.is_automatic && !roster.options.follows_pve_ha)
-                doctor_row(d, "info", "THIN_FENCING_MANUAL", id,
-                           pve_is_host(d->core) ? "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg"
-                                                : "give each node a watchdog, and run `pvesm fencing set --mode auto`",
+                doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &roster),
                            "if a node is lost while it changes the volume group, no thin disk can grow until you "
                            "fence that node");
 }

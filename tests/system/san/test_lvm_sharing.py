@@ -90,6 +90,13 @@ class TwoNodes(ClusterTest):
         d.pvesm("remove", "plain")
         self.assertIn("reach the same data", d.pvesm("add", "lvm", "plain", "--vgname", "plain").err)
 
+    def test_automatic_fencing_is_advised_only_with_a_third_vote(self):
+        d = self.start_all(env=make_groups(self).env)[0].d
+        wait_until(lambda: d.request("GET", "/nodes/n2/storage").status == 200, "n2 answers")
+        d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 1, "--thin", 1)
+        row, = wait_until(lambda: findings(d, "THIN_FENCING_MANUAL"), "the doctor notes it")
+        self.assertRegex(row["action"], "^first add a third node or a quorum device")
+
 
 if __name__ == "__main__":
     main(namespace=True)
