@@ -55,7 +55,7 @@ static bool is_repeated(json_object *rows, json_object *finding)
         return false;
 }
 
-/* What is said about an offline node follows from that. Other findings are their own cause. */
+/* What is said about an offline or silent node follows from that. Other findings are their own cause. */
 static json_object *find_cause(json_object *rows, json_object *finding)
 {
         const char *node = json_get_string(
@@ -64,6 +64,9 @@ static json_object *find_cause(json_object *rows, json_object *finding)
         JSON_EACH (row, rows)
                 if (node && str_eq(json_get_string(row, "code"), "NODE_OFFLINE") &&
                     str_eq(json_get_string(row, "member"), node))
+                        return row;
+        JSON_EACH (row, str_eq(json_get_string(finding, "code"), "IDENTITY_DIFFERS") ? rows : NULL)
+                if (str_eq(json_get_string(row, "code"), "NODE_UNREACHABLE") && has_same(row, finding, "node"))
                         return row;
         return finding;
 }
@@ -116,18 +119,14 @@ static void show_cause(json_object *rows, json_object *cause)
         output_text(stdout, b.data ?: "");
 }
 
-static void show_briefly(const Column *columns, size_t n_columns, json_object *rows)
+static void show_briefly(json_object *rows)
 {
-        AUTO_JSON *notes = json_object_new_array();
         size_t n = json_count_rows(rows), n_causes = 0;
 
         JSON_EACH (row, rows)
-                if (!finding_is_problem(row) && !str_eq(json_get_string(row, "severity"), "ok"))
-                        (void) json_push(notes, json_object_get(row));
-        if (json_count_rows(notes) > 0) {
-                output_array(columns, n_columns, notes);
-                (void) putchar('\n');
-        }
+                if (!finding_is_problem(row) && !str_eq(json_get_string(row, "severity"), "ok") &&
+                    !is_repeated(rows, row))
+                        show_cause(rows, row);
         JSON_EACH (row, rows)
                 if (finding_is_problem(row) && find_cause(rows, row) == row && !is_repeated(rows, row)) {
                         show_cause(rows, row);
@@ -154,7 +153,7 @@ void show_doctor(Cli *c, json_object *data)
         size_t n = json_object_is_type(data, json_type_array) ? json_object_array_length(data) : 0, n_problems = 0;
 
         if (output_is_for_people() && !args_get_bool(&c->args, "full")) {
-                show_briefly(columns, ELEMENTSOF(columns), data);
+                show_briefly(data);
                 return;
         }
         output_array(columns, ELEMENTSOF(columns), data);

@@ -45,7 +45,9 @@ void check_config(Doctor *d)
                 (void) job_ha_store_load(d->job, &ha, &why);
         }
         ignored_each(add_file, d);
-        if (d->core->config->n_warnings == 0)
+        if (d->core->is_config_old || d->core->is_config_unknown)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, "see storaged's log", "storage.cfg can't be read");
+        else if (d->core->config->n_warnings == 0)
                 doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu",
                            d->core->config->n_storages);
 }

@@ -86,6 +86,24 @@ static void check_exists(Round *round, const Guest *g, const Need *n)
                    n->section ? " in section " : "", n->section ?: "");
 }
 
+/* A disk that was named by hand is opened without its storage. */
+static void check_enabled(Round *round, const Guest *g, const Need *n)
+{
+        const Core *c = round->d->core;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(n->volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+
+        if (!s || storage_config_is_enabled_on(s, c->node) || !need_is_drive(n) || (n->is_cdrom && g->vmid == 0) ||
+            volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "warning", "GUEST_STORAGE_OFF", g->id,
+                   "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct the guest's configuration",
+                   "guest %s has '%s' as %s, but that storage is not enabled on this node", g->id, n->volid, n->slot);
+}
+
 static void check_writable(Round *round, const Guest *g, const Need *n)
 {
         const char *name = volid_get_file_name(n->volid);
@@ -183,6 +201,7 @@ void check_guests(Doctor *d)
                                 continue;
                         }
                         check_exists(&round, g, n);
+                        check_enabled(&round, g, n);
                         check_writable(&round, g, n);
                         check_machine(&round, g, n);
                         check_held(&round, g, n);

@@ -13,6 +13,7 @@ from hangfs import HangFs, libc
 from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
 from https import HTTPS_ARGS, Https
 from monitoring import RecordedSan, fill, grant, replace, run_round
+from qemuguest import write_conf
 from recorded import FIRST
 
 NO_LOCAL = "dir: local\n\tpath /var/lib/vz\n\tdisable\n\n"  # the disk of this machine may be full
@@ -74,6 +75,34 @@ class OneNode(DaemonTest):
         run("mount", "-o", "remount,ro", self.path)
         self.assertEqual(views(self.d, "st"), everywhere(("READ_ONLY", "error")))
         self.assertEqual([self.d.status(storage)["state"] for storage in ("st", "library")], ["degraded", "active"])
+
+    def test_a_guest_whose_storage_is_off(self):
+        def findings():
+            return [(row["code"], row["severity"]) for row in self.d.get("/nodes/n1/doctor") if row["check"] == "guests"]
+        self.d.add_dir("st", self.path)
+        volid = self.d.alloc("st")
+        for option, value in ("disable", "1"), ("nodes", "n2"):
+            self.d.pvesm("set", "st", "--" + option, value)
+            write_conf(self.d, 100, f"unused0: {volid}\n")
+            self.assertEqual(findings(), [("GUESTS", "ok")])
+            for line in "ide2: st:iso/a.iso,media=cdrom\n", f"scsi0: {volid}\n":
+                write_conf(self.d, 100, line)
+                self.assertEqual(findings(), [("GUEST_STORAGE_OFF", "warning")])
+            self.d.pvesm("set", "st", "--delete", option)
+            self.assertEqual(findings(), [("GUESTS", "ok")])
+
+    def test_an_unreadable_configuration_is_not_called_valid(self):
+        def findings():
+            return [(row["code"], row["severity"]) for row in self.d.get("/nodes/n1/doctor") if row["check"] == "configuration"]
+        os.unlink(self.d.config)
+        os.mkdir(self.d.config)
+        self.assertEqual(findings(), [("CHECK_FAILED", "warning")])
+        os.rmdir(self.d.config)
+        self.assertEqual(findings(), [("CONFIG", "ok")])
+
+    def test_a_note_comes_with_its_advice(self):
+        self.write_config(NO_LOCAL + "btrfs: tank\n\tpath /tank\n")
+        self.assertRegex(self.d.pvesm("doctor", "--human").out, r"info NO_PLUGIN tank on n1: .*\n  What to do: .*its own tools")
 
     def test_a_full_library_is_not_degraded(self):
         self.d.add_dir("st", self.path, content="iso")
@@ -184,6 +213,9 @@ class Cluster(ClusterTest):
         n3.d.pvesm("activate", volid)
         self.assertEqual(views(n1.d, "pool"), everywhere())
         n3.d.kill()
+        told = n1.d.pvesm("doctor", "--all", "--human", check=False).out
+        self.assertIn("NODE_UNREACHABLE on n3", told)
+        self.assertNotIn("IDENTITY_DIFFERS", told)
         n3.kill_corosync()
         problem = wait_until(lambda: n2.d.status("pool").get("problems"), "the status shows it, though nobody has run the doctor")[0]
         self.assertEqual((problem["member"], problem["summary"]), ("n3", "node 'n3' is away and holds 1 volume(s)"))

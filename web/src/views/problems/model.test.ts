@@ -36,6 +36,10 @@ test("a lost path is one problem, with the LUN's alarm", () => {
   ]);
 });
 
+test('the doctor does not repeat a disabled storage for each guest', () => {
+  expect(troublesOfDoctor([problem('GUEST_STORAGE_OFF', { object: '100' })], [])).toEqual([]);
+});
+
 test('a lost node stands once, however many report it', () => {
   const reports = ['n1', 'n2'].map((node) => problem('NODE_OFFLINE', { node, member: 'n3' }));
   expect(listTroubles([], reports, [])).toMatchObject([

@@ -236,7 +236,7 @@ const subjectsOf = ({ object, storage, lun, member }: Problem) => [object, stora
 
 /** The doctor repeats the live list, which is newer. Whatever can raise an alarm is left to that list. */
 function isRepeated({ alarm, code, object }: Problem, troubles: Trouble[]): boolean {
-  if (alarm || ['ALARM_OPEN', 'TARGET_FAILED'].includes(code)) return true;
+  if (alarm || ['ALARM_OPEN', 'TARGET_FAILED', 'GUEST_STORAGE_OFF'].includes(code)) return true;
   const isConsequence = ['NODE_UNREACHABLE', 'HEALTH_UNKNOWN', 'IDENTITY_DIFFERS'].includes(code);
   return troubles.some(({ key, state, storage, reports }) => {
     const isAbout = (report: Problem) => !object || [storage, ...subjectsOf(report)].includes(object);
