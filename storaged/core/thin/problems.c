@@ -107,7 +107,7 @@ static void check_mark(Problems *list, const ThinStorage *s, const char *mark)
         VEC_EACH (d, &list->core->thin->disks)
                 if (node && d->storage == s && d->guest && d->fill.size < d->fill.limit &&
                     !strlist_has(&guests, d->guest->process.id)) {
-                        strbuf_addf(&names, "%s%s", guests.n > 0 ? ", " : "", d->guest->process.id);
+                        strbuf_addf(&names, "%sguest %s", guests.n > 0 ? ", " : "", d->guest->process.id);
                         list->has_failed |= strlist_adds(&guests, d->guest->process.id) < 0;
                 }
         if (!names.data)

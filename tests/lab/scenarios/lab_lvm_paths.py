@@ -158,7 +158,7 @@ class Paths(ThinCase):
         try:
             self.run_on(1, "pkill -CONT -F /run/stopped")
             self.wait_for("grep softdog /etc/pve/priv/storaged/vg-writers/ibm@n1")
-            self.wait_for_problem(2, "THIN_DISK_STUCK", guest.name, "pvesm fence n1")
+            self.wait_for_problem(2, "THIN_DISK_STUCK", "guest " + guest.name, "pvesm fence n1")
         finally:
             self.run_on(1, "pkill -F /run/holder")
         wait_until(lambda: "THIN_DISK" not in self.on(2, "pvesm doctor")[1], "no problem is left", PATIENCE, 2)
