@@ -55,6 +55,11 @@ static json_object *section(json_object *report, const char *name)
         return json_object_is_type(rows, json_type_array) ? rows : NULL;
 }
 
+static bool is_set(json_object *row, const char *key)
+{
+        return text(row, key)[0] != '\0' && strcmp(text(row, key), "0") != 0;
+}
+
 static int by_name(const void *a, const void *b)
 {
         return strcmp(((const VgLv *) a)->name, ((const VgLv *) b)->name);
@@ -79,6 +84,7 @@ static int read_lvs(Vg *v, json_object *rows)
                         .origin = text(row, "origin"),
                         .bytes = number(row, "lv_size"),
                         .ctime = (int64_t) number(row, "lv_time"),
+                        .is_autoactivated = is_set(row, "lv_autoactivation"),
                 };
         }
         qsort(v->lvs, v->n_lvs, sizeof(*v->lvs), by_name);
@@ -124,8 +130,7 @@ static int read_report(Vg *v, json_object *report)
         v->mda_size = number(row, "vg_mda_size");
         v->mda_free = number(row, "vg_mda_free");
         v->n_missing = number(row, "vg_missing_pv_count");
-        v->is_autoactivated =
-                text(row, "vg_autoactivation")[0] != '\0' && strcmp(text(row, "vg_autoactivation"), "0") != 0;
+        v->is_autoactivated = is_set(row, "vg_autoactivation");
         v->is_exported = text(row, "vg_exported")[0] != '\0' && strcmp(text(row, "vg_exported"), "0") != 0;
         r = read_pvs(v, section(report, "pv"));
         return r < 0 ? r : read_lvs(v, section(report, "lv"));
@@ -208,7 +213,7 @@ static int ask(LvmCmd *c, const char *name, const char *options, json_object **r
                 "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
                 "pv_name,pv_uuid,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
-                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_tags "
+                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_autoactivation,lv_tags "
                 "--configreport pvseg -o pvseg_start -S pvseg_start<0 --configreport seg -o seg_start -S "
                 "seg_start<0",
                 name, options);

@@ -32,7 +32,8 @@ typedef struct VgLv {
         const char *pool, *origin; /* thin; "" */
         uint64_t bytes;
         int64_t ctime;
-        bool is_loaded; /* this process has loaded its table since the report */
+        bool is_autoactivated; /* if its group is */
+        bool is_loaded;        /* this process has loaded its table since the report */
 } VgLv;
 
 typedef struct Vg {

@@ -261,6 +261,42 @@ static int tell_of_locks(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
+static bool is_for_guests(const Lvm *l, const VgLv *lv)
+{
+        const char *name = str_skip(lv->name, "snap_") ?: str_skip(lv->name, REMOVED_PREFIX) ?: lv->name;
+        struct storaged_volname vol = { .size = sizeof(vol) };
+
+        return l->host->parse_volname(l->host->handle, name, &vol, NULL) == 0 && lvm_is_ours(l, lv);
+}
+
+static const VgLv *find_autoactivated(const Lvm *l, bool for_guests)
+{
+        for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (lv->is_autoactivated && is_for_guests(l, lv) == for_guests)
+                        return lv;
+        return NULL;
+}
+
+static bool activates_too_much(const Lvm *l)
+{
+        return l->is_shared && l->state.is_autoactivated &&
+               (find_autoactivated(l, true) || !find_autoactivated(l, false));
+}
+
+/* The group's flag overrides those of its LVs, and one that was made by hand may be in fstab, or a guest's device. */
+static int end_autoactivation(Lvm *l, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (!find_autoactivated(l, false))
+                return lvm_cmd(&l->cmd, "turn off autoactivation", err, "vgchange -y --setautoactivation n %s", l->vg);
+        for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (lv->is_autoactivated && is_for_guests(l, lv))
+                        r = lvm_cmd(&l->cmd, "turn off autoactivation", err, "lvchange -y --setautoactivation n %s/%s",
+                                    l->vg, lv->name);
+        return r;
+}
+
 static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
         Lvm *l = self;
@@ -276,7 +312,7 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = lost_find(l, fn, userdata);
         if (r == 0)
                 r = lvm_find_protected(l, fn, userdata);
-        if (r == 0 && l->is_shared && l->state.is_autoactivated) {
+        if (r == 0 && activates_too_much(l)) {
                 (void) snprintf(summary, sizeof(summary),
                                 "every node that sees volume group %s activates it and its volumes at boot, and then "
                                 "scans the guests' disks",
@@ -325,17 +361,19 @@ static int lvm_repair(void *self, const char *code, bool dry_run, storaged_findi
         if (code && strcmp(code, AUTOACTIVATION) != 0)
                 return error_set_param(err, -EOPNOTSUPP, "code", "type lvm has no repair for '%.64s'", code);
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        if (r < 0 || !l->is_shared || !l->state.is_autoactivated)
+        if (r < 0 || !activates_too_much(l))
                 return r;
+        if (find_autoactivated(l, false))
+                (void) snprintf(summary, sizeof(summary), "the guests' volumes in %s %s activated at boot any more",
+                                l->vg, dry_run ? "would not be" : "are not");
+        else
+                (void) snprintf(summary, sizeof(summary), "volume group %s %s activated at boot any more", l->vg,
+                                dry_run ? "would not be" : "is not");
         if (!dry_run) {
-                r = lvm_cmd(&l->cmd, "turn off autoactivation", err, "vgchange -y --setautoactivation n %s", l->vg);
+                r = end_autoactivation(l, err);
                 vg_forget(&l->state);
         }
-        if (r < 0)
-                return r;
-        (void) snprintf(summary, sizeof(summary), "volume group %s %s activated at boot any more", l->vg,
-                        dry_run ? "would not be" : "is not");
-        return fn(userdata, &f);
+        return r < 0 ? r : fn(userdata, &f);
 }
 
 /* --- what it is, as data */

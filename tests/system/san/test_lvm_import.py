@@ -100,6 +100,15 @@ class LvmImport(unittest.TestCase):
         self.assertNotIn("enabled", self.lockd.lvm("vgs", "-o", "vg_autoactivation", "import"))
         self.assertEqual(os.listdir(marks), ["import2@other"])
 
+    def test_lvs_made_by_hand_are_still_activated_at_boot_after_a_repair(self):
+        for name in "data", "vm-backups", VOLUME, "snap_vm-101-disk-0_a.qcow2":
+            self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", name, "import")
+        self.assertIn("VG_AUTOACTIVATION", self.daemon.pvesm("doctor", check=False).out)
+        self.daemon.pvesm("repair", "san")
+        at_boot = self.lockd.lvm("lvs", "--noheadings", "-o", "name", "-S", "lv_autoactivation=1 && vg_autoactivation=1", "import")
+        self.assertEqual(at_boot.split(), ["data", "vm-backups"])
+        self.assertNotIn("VG_AUTOACTIVATION", self.daemon.pvesm("doctor", check=False).out)
+
     def test_doctor_reports_two_storages_on_one_group(self):
         def reported():
             return sorted(r["object"] for r in self.daemon.get("/nodes/localhost/doctor") if r["code"] == "VG_USED_TWICE")
