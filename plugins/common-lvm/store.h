@@ -46,6 +46,7 @@ struct Lvm {
         bool is_shared;           /* the property `shared`: other nodes use the VG, too */
         uint64_t saferemove_bps;  /* 0: no limit */
         uint64_t saferemove_step; /* bytes */
+        uint64_t guarded_report;  /* state.number when the devices file was last completed */
         LvmCmd cmd;
         Vg state; /* the VG when it was last read */
 };

@@ -308,8 +308,7 @@ static int lock_start(Act *a)
         if (r == 0)
                 r = locks_start(a->host, &a->cmd, a->vg, a->err);
         if (r == 0 && guard_is_ours(a->host) && vg_refresh(&v, &a->cmd, a->vg, NULL) == 0)
-                for (size_t i = 0; i < v.n_pvs; i++)
-                        guard_follow(a->host, v.pvs[i].device, true);
+                guard_follow_group(a->host, &v);
         vg_deinit(&v);
         return r;
 }
@@ -474,6 +473,15 @@ static int identify_volume(Act *a)
         a->answer = json_object_new_object();
         r = json_add_uint(a->answer, "inode", hash_uuid(lv ? lv->uuid : ""));
         return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+}
+
+static int follow_group(Act *a)
+{
+        int r = vg_reload(&a->l->state, &a->l->cmd, a->l->vg, a->err);
+
+        if (r == 0)
+                guard_follow_group(a->host, &a->l->state);
+        return r;
 }
 
 static int await_luns(Act *a)
@@ -695,6 +703,7 @@ static const struct {
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "inode", identify_volume },
+        { "guard-follow", follow_group },
         { "await-luns", await_luns },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
@@ -731,6 +740,7 @@ const struct storaged_action lvm_actions[] = {
         { "dlm-fenced", "Tell DLM that a node was reset or powered off, so that its locks are released.", 0, p_node },
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
         { "inode", "Show a number that identifies a volume under any name.", STORAGE | READ, p_volume },
+        { "guard-follow", "Add the group's new LUNs to the disks that this node's LVM may use.", STORAGE, p_none },
         { "await-luns", "Wait until the LUNs of the volume group answer.", STORAGE | READ, p_none },
         { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
           p_none },

@@ -192,6 +192,15 @@ void guard_follow(const struct storaged_host *host, const char *device, bool is_
                 host->log(host->handle, STORAGED_LOG_WARNING, "%s", err.text);
 }
 
+void guard_follow_group(const struct storaged_host *host, const Vg *v)
+{
+        if (!guard_is_ours(host))
+                return;
+        for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++)
+                if (!pv->is_missing && !host_lvm_lists(host, pv->uuid))
+                        guard_follow(host, pv->device, true);
+}
+
 static int set_up(const struct storaged_host *host, const char *named, json_object *answer, struct storaged_error *err)
 {
         __attribute__((cleanup(host_pvs_deinit))) HostPvs all = { 0 };

@@ -12,4 +12,6 @@ bool guard_is_ours(const struct storaged_host *host);
  * Adds the devices of a group to the devices file, or removes them. Does nothing if storaged did not create that file.
  */
 void guard_follow(const struct storaged_host *host, const char *device, bool is_added);
+/* Adds those that are missing, as after another node has created or extended the group. */
+void guard_follow_group(const struct storaged_host *host, const Vg *v);
 extern const struct storaged_property guard_params[];

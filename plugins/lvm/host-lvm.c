@@ -150,6 +150,17 @@ static void count_devices(const struct storaged_host *host, HostLvm *h)
                 h->n_devices++;
 }
 
+bool host_lvm_lists(const struct storaged_host *host, const char *pv_uuid)
+{
+        AUTO(freep) char *text = NULL;
+        char field[64] = "PVID=";
+
+        for (size_t n = strlen(field); *pv_uuid && n < sizeof(field) - 1; pv_uuid++)
+                if (*pv_uuid != '-')
+                        field[n++] = *pv_uuid;
+        return read_text(host, DEVICES, &text) >= 0 && text && strstr(text, field);
+}
+
 void host_lvm_read(const struct storaged_host *host, HostLvm *ret)
 {
         char path[PATH_MAX];

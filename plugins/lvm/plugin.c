@@ -20,6 +20,7 @@
 #include "common-lvm/unfinished.h"
 #include "lvm/actions.h"
 #include "lvm/fencing/fencing.h"
+#include "lvm/guard.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/template.h"
 #include "lvm/locks/lost.h"
@@ -164,6 +165,10 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
                 lost_explain(l, "sanlock could not renew its lease, and has to start the locks again", ret->reason,
                              sizeof(ret->reason));
                 return 0;
+        }
+        if (l->cmd.pin.may_save && l->guarded_report != l->state.number) { /* not in a trial */
+                guard_follow_group(l->host, &l->state);
+                l->guarded_report = l->state.number;
         }
         ret->is_active = l->state.n_missing == 0;
         ret->total_bytes = l->state.bytes;

@@ -492,6 +492,20 @@ static int extend_fencing(Job *j, const Vg *v, struct storaged_error *err)
                      : 0;
 }
 
+/* For `vg guard`. A node that misses this catches up at its next status check. */
+static void extend_guards(Job *j, const Vg *v)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        (void) find_storages(v->core->config, v->name, &storages, &ignored);
+        VEC_EACH (id, &storages) {
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                (void) act(j, v, &(JobAction) { .action = "guard-follow", .storage = *id }, &answers, &ignored);
+        }
+}
+
 static int extend(Job *j, Vg *v, struct storaged_error *err)
 {
         AUTO(vg_unlock) VgLocks locks = { 0 };
@@ -504,9 +518,12 @@ static int extend(Job *j, Vg *v, struct storaged_error *err)
         if (r >= 0)
                 r = change(j, v, 0, "vg-extend", NULL, v->wipe, err);
         vg_unlock(&locks);
-        if (r >= 0)
-                enable_recheck(j, v);
-        return r < 0 ? r : extend_fencing(j, v, err);
+        if (r < 0)
+                return r;
+        enable_recheck(j, v);
+        r = extend_fencing(j, v, err);
+        extend_guards(j, v);
+        return r;
 }
 
 static bool is_open_on_lun(json_object *volume, const char *wwid)

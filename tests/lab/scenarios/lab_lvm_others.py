@@ -81,6 +81,20 @@ class Others(ThinCase):
             self.refused(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm", "n3", "vm-204-disk-0")
         self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
 
+    def test_a_guarded_node_sees_the_luns_that_another_node_adds(self):
+        def group_on_node_2():
+            return self.on(2, f"pvs --noheadings -o vg_name {san.device(2)} 2> /dev/null")[1].strip()
+        self.addCleanup(self.run_on, 2, "pvesm vg guard --off 1; cp /run/lvm.conf /etc/lvm/lvm.conf")
+        self.run_on(2, "cp /etc/lvm/lvm.conf /run; sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")
+        self.run_on(2, "pvesm vg guard; test -e /etc/lvm/devices/system.devices")
+        self.on_lun(1, (1, 2, 3), f"pvesm vg extend {san.wwid(2)} --vgname ibm")
+        self.assertEqual(group_on_node_2(), "ibm")
+        self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
+        self.run_on(2, "pvesm vg guard")
+        self.run_on(1, f"pvesm vg add {san.wwid(2)} --vgname more --locking none; pvesm add lvm more --vgname more")
+        wait_until(lambda: group_on_node_2() == "more", "node 2's own LVM sees the new group", 30, 1)
+        self.run_on(1, "pvesm remove more; pvesm vg remove more")
+
     def test_tags_are_read_with_any_separator_in_lvm_conf(self):
         self.addCleanup(self.run_on, 1, "sed -i /list_item_separator/d /etc/lvm/lvmlocal.conf")
         self.run_on(1, """echo 'report { list_item_separator=";" }' >> /etc/lvm/lvmlocal.conf""")
