@@ -95,7 +95,7 @@ int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
 int room_add(Job *j, MoveDisk *d, struct storaged_error *err);
 /* Before the switch: up to a step more, for the guest until the watcher has taken over. */
 int room_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err);
-/* Where its image ends, if QEMU has closed it. */
+/* Where its image ends, as of QEMU's last flush. */
 int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err);
 
 /* --- mirror.c */
