@@ -121,7 +121,7 @@ class Others(ThinCase):
         guest = self.filler(209, 64, burst=8)
         guest.start(1)
         wait_until(lambda: self.on(1, "pgrep -r T storaged-worker > /run/stopped")[0] == 0, "an extension begins", PATIENCE, 1)
-        self.run_on(1, "exec 3>> /run/lock/lvm/V_ibm; flock -s 3; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/locker")
+        self.run_on(1, "exec 3> /run/lock/lvm/V_ibm:aux; flock 3; setsid sleep 9999 > /dev/null 2>&1 < /dev/null & echo $! > /run/locker")
         self.run_on(1, "pkill -CONT -F /run/stopped")
         wait_until(lambda: self.run_on(2, marks), "lvextend waits for its lock", PATIENCE, 1)
         self.run_on(1, ": > /run/storaged.log; pkill -F /run/storaged.pid; until grep -q stopping /run/storaged.log; do sleep 0.2; done;"
