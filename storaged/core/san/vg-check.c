@@ -6,7 +6,7 @@
 #include "base/str.h"
 #include "core/san/lun.h"
 #include "core/san/vg.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 /* What is expected of each node, and what was found. */
 typedef struct Check {
@@ -130,4 +130,18 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
                         check_node(&c, name, json_get(by_node, name));
         }
         return strbuf_error(reasons);
+}
+
+bool vg_lun_is_settling(json_object *matrix, const char *wwid)
+{
+        json_object *by_node = json_get(luns_find_in(matrix, wwid), "nodes");
+
+        JSON_EACH (node, json_get(matrix, "nodes")) {
+                json_object *paths = json_get(json_get(by_node, json_get_string(node, "node") ?: ""), "paths");
+
+                if (json_find_row(paths, "checker", "i/o pending") || json_find_row(paths, "checker", "undef") ||
+                    json_find_row(paths, "dm_state", "undef"))
+                        return true;
+        }
+        return false;
 }

@@ -31,6 +31,7 @@
 #include "wire/wwid.h"
 
 #define LOCKD_SOCKET "/run/lvm/lvmlockd.socket"
+#define SETTLE_USEC (15 * USEC_PER_SEC)
 #define SANLOCK_VOLUME_MIB 256u /* the least that LVM gives the volume with the leases */
 
 struct Vg {
@@ -92,6 +93,12 @@ static int check_lun_once(Job *j, Vg *v, bool *ret_is_open, struct storaged_erro
         AUTO_JSON *matrix = NULL;
         int r = job_luns(j, v->wwid, LUNS_FRESH, &matrix, err);
 
+        /* multipathd has no event for the end of a path's first check. */
+        for (uint64_t end = now_usec() + SETTLE_USEC;
+             r >= 0 && now_usec() < end && vg_lun_is_settling(matrix, v->wwid);) {
+                json_object_put(TAKE(matrix));
+                r = job_sleep(j, USEC_PER_SEC, err) ?: job_luns(j, v->wwid, LUNS_FRESH, &matrix, err);
+        }
         if (r < 0)
                 return r;
         luns_drop_nodes(matrix, &v->absent);

@@ -71,3 +71,5 @@ typedef struct VgLunNeeds {
  * answer about that LUN. *ret_is_open: a node has it open; without ret_is_open that is a reason. -ENOMEM.
  */
 int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs, bool *ret_is_open, StrBuf *reasons);
+/* Whether multipathd has yet to judge one of its paths, as for a few seconds after `lun allow`. */
+bool vg_lun_is_settling(json_object *matrix, const char *wwid);

@@ -123,11 +123,35 @@ static void offline_node(void **state)
         assert_non_null(strstr(b.data, "or fence it"));
 }
 
+static bool is_settling(const char *dm_state, const char *checker)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *matrix = NULL;
+
+        assert_true(asprintf(&text,
+                             "{\"nodes\":[{\"node\":\"n1\"},{\"node\":\"n2\"}],\"luns\":[{\"wwid\":\"" WWID "\","
+                             "\"nodes\":{\"n2\":{\"paths\":[{},{\"dm_state\":\"%s\",\"checker\":\"%s\"}]}}}]}",
+                             dm_state, checker) > 0);
+        assert_int_equal(json_parse(text, strlen(text), &matrix), 0);
+        return vg_lun_is_settling(matrix, WWID);
+}
+
+static void unchecked_path(void **state)
+{
+        (void) state;
+        assert_true(is_settling("active", "i/o pending"));
+        assert_true(is_settling("active", "undef"));
+        assert_true(is_settling("undef", "ready"));
+        assert_false(is_settling("active", "ready"));
+        assert_false(is_settling("failed", "faulty"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(usable_lun),        cmocka_unit_test(unusable_lun), cmocka_unit_test(open_lun),
                 cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),  cmocka_unit_test(offline_node),
+                cmocka_unit_test(unchecked_path),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
