@@ -79,7 +79,7 @@ static int check_lun(Job *j, json_object *plan, json_object *verdict, struct sto
         AUTO_JSON *matrix = NULL;
         json_object *node;
         bool is_open = false;
-        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+        int r = job_vg_read_lun(j, wwid, &matrix, err);
 
         if (r >= 0 && vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &unused) >= 0 && is_open) {
                 json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */

@@ -73,3 +73,5 @@ typedef struct VgLunNeeds {
 int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs, bool *ret_is_open, StrBuf *reasons);
 /* Whether multipathd has yet to judge one of its paths, as for a few seconds after `lun allow`. */
 bool vg_lun_is_settling(json_object *matrix, const char *wwid);
+/* Reads the matrix, and gives such a LUN some time. */
+int job_vg_read_lun(Job *j, const char *wwid, json_object **ret, struct storaged_error *err);
