@@ -9,6 +9,7 @@
 #include "core/doctor/doctor.h"
 #include "core/fencing/follow-up.h"
 #include "core/fencing/roster.h"
+#include "core/fencing/upkeep.h"
 #include "core/guest/domain.h"
 #include "core/ha/store/fenceable.h"
 #include "core/ha/store/store.h"
@@ -181,6 +182,10 @@ static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link
         else if (is_reset)
                 doctor_row(d, ha_is_used(d->core) ? "warning" : "info", "LINK_SHARED", "ha", remedy,
                            "HA depends on Corosync's only link: if its switch reboots, the watchdog resets this node");
+        else if (!ha_is_used(d->core) && fencing_get_watchdog_fd(d->core) >= 0)
+                doctor_row(d, "info", "LINK_SHARED", "fencing", remedy,
+                           "fencing depends on Corosync's only link: if its switch reboots, the watchdog resets this "
+                           "node");
         if (migrates_on_link)
                 doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
         for (size_t i = 0; i < config->n_storages; i++) {

@@ -18,9 +18,9 @@ static const char *advise_on_fencing(const Core *c, const Roster *roster)
         if (pve_is_host(c))
                 return "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg";
         if (roster->nodes.n + membership_get_device_votes(c->members) < 3)
-                return "first add a third node or a quorum device, and watchdogs; only then run `pvesm fencing set "
-                       "--mode auto`";
-        return "give each node a watchdog, and run `pvesm fencing set --mode auto`";
+                return "first add a third node or a quorum device, watchdogs and a second cluster link; only then run "
+                       "`pvesm fencing set --mode auto`";
+        return "give each node a watchdog and a second cluster link, then run `pvesm fencing set --mode auto`";
 }
 
 static void check_fencing(Doctor *d, const char *id)

@@ -62,6 +62,19 @@ class Watchdog(FenceCase):
         return self.fed(n) == before
 
 
+class TwoVotes(FenceCase):
+    n_nodes = 2
+    has_watchdogs = True
+
+    def test_the_doctor_names_what_would_reset_a_healthy_node(self):
+        def risks():
+            return {row["code"] for row in self.n1.d.get("/nodes/n1/doctor") if "the watchdog resets" in row["summary"]}
+        self.assertEqual(risks(), set())
+        self.configure("fencing: auto\nfence-delay: 3600\n")
+        wait_until(lambda: self.node_state("n1")["watchdog"], "the watchdog is armed", 60)
+        self.assertEqual(risks(), {"LINK_SHARED", "FENCING_TWO_VOTES"})
+
+
 class Split(FenceCase):
     arguments = ("--gone-after", "10")
 
