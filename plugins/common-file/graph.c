@@ -61,8 +61,8 @@ static int check_format(const Walk *w, const Level *l, const ImageInfo *info, co
                                  "volume \"%s\": the header of %s says that its %s backing file \"%.128s\" is %s",
                                  w->vol->volname, l->rel, format, info->backing, info->backing_format);
         return error_set(err, -EINVAL,
-                         "volume \"%s\": the header of %s lacks the format of its backing file; add it with `qemu-img "
-                         "rebase -u -f %s -b %.128s -F %s %s/%s`",
+                         "volume \"%s\": the header of %s lacks the format of its backing file; stop its guest, then "
+                         "add it with `qemu-img rebase -u -f %s -b %.128s -F %s %s/%s`",
                          w->vol->volname, l->rel, layout_format_name(l->format), info->backing, format, w->fs->path,
                          l->rel);
 }

@@ -120,10 +120,11 @@ static int run_internal(FileStore *fs, STORAGED_VOL, const char *flag, const cha
                                        "volume \"%s\" has %s snapshot \"%s\"", vol->volname,
                                        wanted ? "no" : "already a", snap);
         if (search.n_found > 1)
-                return error_set_param(err, -EINVAL, "snapshot",
-                                       "volume \"%s\" has %u snapshots called \"%s\": remove all but one with "
-                                       "`qemu-img snapshot -d`, which deletes the oldest first",
-                                       vol->volname, search.n_found, snap);
+                return error_set_param(
+                        err, -EINVAL, "snapshot",
+                        "volume \"%s\" has %u snapshots called \"%s\": stop its guest, then remove all but one with "
+                        "`qemu-img snapshot -d`, which deletes the oldest first",
+                        vol->volname, search.n_found, snap);
         if (strcmp(flag, "-a") == 0) {
                 if (!search.id[0])
                         return error_set(err, -EIO, "volume \"%s\": snapshot \"%s\" has no valid id", vol->volname,

@@ -267,7 +267,8 @@ const MessageCode message_codes[] = {
         { "VOLUME_CONFIGURED", "volume '{volume}' is {text} of guest {value}: remove it from the guest first" },
         { "REFERENCE_UNKNOWN",
           "that line may refer to it in a way that storaged does not understand; remove the reference first" },
-        { "DO_DETACH_LAYER", "detach it with `qemu-img rebase` or `qemu-img convert`, or remove that disk first" },
+        { "DO_DETACH_LAYER",
+          "stop its guest, then detach it with `qemu-img rebase` or `qemu-img convert`, or remove that disk first" },
         { "REFERENCE_FIXED", "storaged can't change that reference; remove it first" },
         { "DO_USE_ALIAS", "it knows it as '{volume}'; use that id" },
         { "DO_REMOVE_SAVED_STATE",
@@ -275,8 +276,9 @@ const MessageCode message_codes[] = {
         { "DO_REMOVE_CLOUD_INIT", "a cloud-init drive is known by its name; remove the drive first" },
         { "VOLUME_STILL_NAMED",
           "guest {value} still refers to volume '{volume}' ({text}) on node {node}: remove that reference first" },
-        { "VOLUME_HAS_OVERLAY", "the image {value} is built on volume '{volume}': detach it with `qemu-img rebase` or "
-                                "`qemu-img convert`, or remove it first" },
+        { "VOLUME_HAS_OVERLAY",
+          "the image {value} is built on volume '{volume}': stop its guest, then detach it with `qemu-img rebase` or "
+          "`qemu-img convert`, or remove it first" },
         { "DO_REMOVE_BACKING_STORE",
           "its definition would still list the old layers: remove the disk's <backingStore> with `virsh edit` first" },
         { "CHECKSUM_MISMATCH", "checksum mismatch: the {algorithm} of '{name}' is {found}, not {value}" },

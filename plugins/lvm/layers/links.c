@@ -229,8 +229,8 @@ int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
 int links_refuse_inner(const Lvm *l, const char *lv, struct storaged_error *err)
 {
         return error_set(err, -EBUSY,
-                         "volume %s:%s has internal snapshots: delete them with `virsh snapshot-delete` or "
-                         "`qemu-img snapshot -d` first",
+                         "volume %s:%s has internal snapshots: delete them with `virsh snapshot-delete`, or stop its "
+                         "guest and use `qemu-img snapshot -d`",
                          l->storage, lv);
 }
 

@@ -92,7 +92,8 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const D
                         (void) snprintf(reason, sizeof(reason),
                                         "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
                                         n->volid);
-                        r = block(plan, g, CAUSE_BACKING, reason, "detach that disk with `qemu-img rebase -b ''`");
+                        r = block(plan, g, CAUSE_BACKING, reason,
+                                  "stop the guest, then detach that disk with `qemu-img rebase -b ''`");
                 }
                 if (r >= 0 && is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
                         (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",

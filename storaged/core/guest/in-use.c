@@ -70,7 +70,9 @@ static const char *why_it_must_stay(const Need *n)
         if (n->role == NEED_UNKNOWN)
                 return "that line may refer to it in a way that storaged does not understand; remove the reference "
                        "first";
-        return is_layer(n) ? "detach it with `qemu-img rebase` or `qemu-img convert`, or remove that disk first" : NULL;
+        return is_layer(n) ? "stop its guest, then detach it with `qemu-img rebase` or `qemu-img convert`, or remove "
+                             "that disk first"
+                           : NULL;
 }
 
 /* Whether the guest's configuration can be given the volume's new name. */
@@ -204,8 +206,8 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
 static int refuse_overlay(const Need *overlay, const char *volid, struct storaged_error *err)
 {
         return error_set(err, -EBUSY,
-                         "the image %s is built on volume '%s': detach it with `qemu-img rebase` or `qemu-img "
-                         "convert`, or remove it first",
+                         "the image %s is built on volume '%s': stop its guest, then detach it with `qemu-img rebase` "
+                         "or `qemu-img convert`, or remove it first",
                          overlay->slot, volid);
 }
 

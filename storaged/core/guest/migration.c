@@ -100,11 +100,11 @@ static int check_layers(Job *j, Check *c, struct storaged_error *err)
         GUEST_EACH_NEED (n, c->guest)
                 if (guest_is_local_layer(job_get_core(j), c->disk, n) &&
                     !(c->compares_bases && n->role == NEED_BACKING))
-                        return error_set(err, -EXDEV,
-                                         "it is built on %s, which is not on a shared storage: merge that into the "
-                                         "disk with `virsh "
-                                         "blockpull` or `qemu-img rebase -b ''`",
-                                         n->path);
+                        return error_set(
+                                err, -EXDEV,
+                                "it is built on %s, which is not on a shared storage: merge that into the "
+                                "disk with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
+                                n->path);
         return 0;
 }
 

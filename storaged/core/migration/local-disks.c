@@ -184,7 +184,7 @@ int job_local_disks_compare(Job *j, const Migration *m, struct storaged_error *e
                 if (d->is_base && !str_eq(here, d->fingerprint))
                         return error_set(err, -EXDEV,
                                          "the backing file %s is missing or different there: merge that into the disk "
-                                         "with `virsh blockpull` or `qemu-img rebase -b ''`",
+                                         "with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
                                          d->path);
                 if (!str_eq(here, d->fingerprint))
                         return error_set(err, -EXDEV,

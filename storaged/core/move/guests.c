@@ -103,12 +103,11 @@ static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const Need 
 {
         const Need *layer = guest_find_local_layer(job_get_core(j), g, drive);
         char reason[512];
-        const MovePlan refused = {
-                .storage = (char *) spec->storage,
-                .obstacle = OBSTACLE_BACKING,
-                .reason = reason,
-                .remedy = (char *) "merge that into the disk with `virsh blockpull` or `qemu-img rebase -b ''`"
-        };
+        const MovePlan refused = { .storage = (char *) spec->storage,
+                                   .obstacle = OBSTACLE_BACKING,
+                                   .reason = reason,
+                                   .remedy = (char *) "merge that into the disk with `virsh blockpull`, or stop the "
+                                                      "guest and use `qemu-img rebase -b ''`" };
 
         if (!layer)
                 return 0;

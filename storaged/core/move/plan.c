@@ -99,11 +99,13 @@ static bool check_backing(Plan *p)
         const char *parent = p->stat->parent, *overlay = p->source->overlay;
 
         if (overlay)
-                return refuse(p, OBSTACLE_BACKING, "detach that one with `qemu-img rebase -b ''` or `qemu-img convert`",
-                              "the image %s is built on it", overlay);
+                return refuse(
+                        p, OBSTACLE_BACKING,
+                        "stop that image's guest, then detach it with `qemu-img rebase -b ''` or `qemu-img convert`",
+                        "the image %s is built on it", overlay);
         if (parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE && !strstr(parent, "base-") &&
             !str_skip(parent, "snap-"))
-                return refuse(p, OBSTACLE_BACKING, "detach it with `qemu-img rebase -b ''`",
+                return refuse(p, OBSTACLE_BACKING, "stop its guest, then detach it with `qemu-img rebase -b ''`",
                               "its backing file '%s' is not a template", parent);
         return true;
 }

@@ -3,11 +3,13 @@
 """What is wrong shows alike in a storage's status and health, the doctor, the list of problems and the alarms."""
 import errno
 import os
+import re
 import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import openapi
+import sentences
 from cluster import ClusterTest, cluster_is_possible
 from hangfs import HangFs, libc
 from harness import DaemonTest, MiB, main, needs_root, run, tmpfs, wait_until
@@ -103,6 +105,22 @@ class OneNode(DaemonTest):
     def test_a_note_comes_with_its_advice(self):
         self.write_config(NO_LOCAL + "btrfs: tank\n\tpath /tank\n")
         self.assertRegex(self.d.pvesm("doctor", "--human").out, r"info NO_PLUGIN tank on n1: .*\n  What to do: .*its own tools")
+
+    def test_advice_to_rewrite_an_image_stops_its_guest_first(self):
+        """No image lock holds qemu-img back under Proxmox VE, or on another node of a volume group."""
+        for storage in "old", "new":
+            self.d.add_dir(storage, f"{self.path}/{storage}")
+        base, top = self.d.alloc("old", 100), "new:101/vm-101-disk-0.qcow2"
+        os.makedirs(self.path + "/new/images/101")
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", self.d.path(base), self.d.path(top))
+        write_conf(self.d, 101, f"virtio0: {top}\n")
+        for words in ("drain", "old", "--to", "new", "--dry-run"), ("move", base, "new", "--dry-run"), ("free", base):
+            told = self.d.pvesm(*words, check=False)
+            self.assertRegex(told.out + told.err, "stop .*guest.*qemu-img rebase")
+        for source in sentences.sources().values():
+            for _, text in sentences.literals(source) if "qemu-img" in source else ():
+                if re.search("`qemu-img (rebase|snapshot -d)", text):
+                    self.assertRegex(text, "stop .*guest.*`qemu-img")
 
     def test_a_full_library_is_not_degraded(self):
         self.d.add_dir("st", self.path, content="iso")

@@ -62,9 +62,9 @@ export const guests: ReasonTexts = {
     'цей рядок може посилатися на нього незрозумілим для storaged чином; спершу вилучіть посилання',
   ],
   DO_DETACH_LAYER: [
-    'mit `qemu-img rebase` oder `qemu-img convert` lösen, oder zuerst jene Disk entfernen',
-    '用 `qemu-img rebase` 或 `qemu-img convert` 将其分离，或先移除该磁盘',
-    'від’єднайте через `qemu-img rebase` чи `qemu-img convert` або спершу вилучіть той диск',
+    'mit `qemu-img rebase` oder `qemu-img convert` lösen, oder zuerst jene Disk entfernen (vor qemu-img den Gast stoppen)',
+    '用 `qemu-img rebase` 或 `qemu-img convert` 将其分离，或先移除该磁盘（运行 qemu-img 前请先停止客户机）',
+    'від’єднайте через `qemu-img rebase` чи `qemu-img convert` або спершу вилучіть той диск (перед qemu-img зупиніть гостя)',
   ],
   REFERENCE_FIXED: [
     'storaged kann diesen Verweis nicht ändern; ihn zuerst entfernen',
@@ -92,9 +92,9 @@ export const guests: ReasonTexts = {
     "машина {value} на {node} досі посилається на '{volume}' ({text}): спершу вилучіть посилання",
   ],
   VOLUME_HAS_OVERLAY: [
-    "das Image {value} baut auf '{volume}' auf: mit `qemu-img rebase` oder `qemu-img convert` lösen oder zuerst entfernen",
-    "映像 {value} 基于卷 '{volume}'：请用 `qemu-img rebase` 或 `qemu-img convert` 分离，或先将其移除",
-    "образ {value} побудовано на '{volume}': від’єднайте через `qemu-img rebase` чи `qemu-img convert` або спершу вилучіть",
+    "das Image {value} baut auf '{volume}' auf: mit `qemu-img rebase` oder `qemu-img convert` lösen oder zuerst entfernen (vor qemu-img den Gast stoppen)",
+    "映像 {value} 基于卷 '{volume}'：请用 `qemu-img rebase` 或 `qemu-img convert` 分离，或先将其移除（运行 qemu-img 前请先停止客户机）",
+    "образ {value} побудовано на '{volume}': від’єднайте через `qemu-img rebase` чи `qemu-img convert` або спершу вилучіть (перед qemu-img зупиніть гостя)",
   ],
   DO_REMOVE_BACKING_STORE: [
     'seine Definition nennt sonst noch die alten Schichten: zuerst <backingStore> der Disk mit `virsh edit` entfernen',
