@@ -129,6 +129,21 @@ static bool is_active(const HostPv *pv)
         return found;
 }
 
+static int note_open(void *userdata, const char *lv, const DmDevice *d)
+{
+        (void) userdata;
+        (void) lv;
+        return d->n_open > 0;
+}
+
+static bool is_among(const HostPvs *all, const HostPv *pv)
+{
+        for (size_t i = 0; i < all->n; i++)
+                if (str_eq(all->pvs[i].pv_uuid, pv->pv_uuid))
+                        return true;
+        return false;
+}
+
 static bool is_named(const char *list, const char *vg)
 {
         size_t n = strlen(vg);
@@ -139,13 +154,15 @@ static bool is_named(const char *list, const char *vg)
         return false;
 }
 
-static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, const char *named)
+static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, bool is_wanted)
 {
         AUTO(lvm_cmd_deinit) LvmCmd cmd = { .pin.host = host };
         char lun[WWID_SIZE];
 
-        if (!pv->vg[0] || is_guests(pv->device))
+        if (!pv->vg[0])
                 return false;
+        if (is_guests(pv->device)) /* or an RBD image or ZFS volume of the host's own */
+                return dm_each(pv->vg, pv->uuid, note_open, NULL, NULL) > 0;
         if (pin_load(&cmd.pin, pv->vg, NULL) > 0) { /* a storage's group, but no copy or namesake of it */
                 enum vg_kin kin;
 
@@ -155,7 +172,7 @@ static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, con
                         return kin == VG_KIN_OWN || kin == VG_KIN_ADDED;
                 return is_active(pv); /* the host may have booted from it */
         }
-        return is_named(named, pv->vg) || (pv->lock_type[0] && strcmp(pv->lock_type, "none") != 0) || is_active(pv);
+        return is_wanted || (pv->lock_type[0] && strcmp(pv->lock_type, "none") != 0) || is_active(pv);
 }
 
 /* --- guard */
@@ -201,7 +218,8 @@ void guard_follow_group(const struct storaged_host *host, const Vg *v)
                         guard_follow(host, pv->device, true);
 }
 
-static int set_up(const struct storaged_host *host, const char *named, json_object *answer, struct storaged_error *err)
+static int set_up(const struct storaged_host *host, const char *named, const HostPvs *before, json_object *answer,
+                  struct storaged_error *err)
 {
         __attribute__((cleanup(host_pvs_deinit))) HostPvs all = { 0 };
         json_object *listed = json_object_new_array(), *others = json_object_new_array();
@@ -213,7 +231,8 @@ static int set_up(const struct storaged_host *host, const char *named, json_obje
         if (r == 0)
                 r = host_lvm_begin_list(host, err);
         for (size_t i = 0; r == 0 && i < all.n; i++) {
-                bool is_own = is_hosts_own(host, &all.pvs[i], named);
+                bool is_own = is_hosts_own(host, &all.pvs[i],
+                                           is_named(named, all.pvs[i].vg) || is_among(before, &all.pvs[i]));
                 json_object *o = json_object_new_object();
 
                 add_text(o, "device", all.pvs[i].device);
@@ -232,6 +251,7 @@ static int set_up(const struct storaged_host *host, const char *named, json_obje
 static int act_guard(const struct storaged_host *host, const struct storaged_config *args, json_object *answer,
                      struct storaged_error *err)
 {
+        AUTO(host_pvs_deinit) HostPvs before = { 0 };
         HostLvm h;
 
         if (storaged_config_get_bool(args, "off")) {
@@ -250,13 +270,15 @@ static int act_guard(const struct storaged_host *host, const struct storaged_con
                 return 0;
         }
         if (h.is_ours) { /* recreate it from what LVM sees without it */
-                int r = host_lvm_release(host, err);
+                int r = h.has_devices_file ? host_pvs_read(&before, err) : 0;
 
+                if (r == 0)
+                        r = host_lvm_release(host, err);
                 if (r < 0)
                         return r;
         }
         add_text(answer, "state", "on");
-        return set_up(host, storaged_config_get(args, "vgname"), answer, err);
+        return set_up(host, storaged_config_get(args, "vgname"), &before, answer, err);
 }
 
 /* --- doctor */

@@ -81,11 +81,23 @@ class Others(ThinCase):
             self.refused(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm", "n3", "vm-204-disk-0")
         self.run_on(1, f"pvesm vg reduce {san.wwid(2)} --vgname ibm")
 
+    def remove_filter_of_node_2(self):
+        self.addCleanup(self.run_on, 2, "pvesm vg guard --off 1; cp /run/lvm.conf /etc/lvm/lvm.conf")
+        self.run_on(2, "cp /etc/lvm/lvm.conf /run; sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")
+
+    def test_a_guarded_node_keeps_its_own_groups(self):
+        self.remove_filter_of_node_2()
+        for name, offset in ("spare", 204800), ("vm-1-own", 409600), ("vm-2-guest", 614400):
+            self.addCleanup(self.run_on, 2, f"dmsetup remove --retry {name}")
+            self.run_on(2, f"dmsetup create {name} --table '0 65536 linear {san.device(2)} {offset}'; vgcreate -q {name} /dev/mapper/{name}")
+        self.addCleanup(self.run_on, 2, "dmsetup remove --retry vm--1--own-data")
+        self.run_on(2, "lvcreate -qy -n data -L 8M vm-1-own; exec 3< /dev/vm-1-own/data; pvesm vg guard --vgname spare; pvesm vg guard")
+        self.assertEqual(self.run_on(2, "vgs --noheadings -o name 2> /dev/null").split(), ["ibm", "spare", "vm-1-own"])
+
     def test_a_guarded_node_sees_the_luns_that_another_node_adds(self):
         def group_on_node_2():
             return self.on(2, f"pvs --noheadings -o vg_name {san.device(2)} 2> /dev/null")[1].strip()
-        self.addCleanup(self.run_on, 2, "pvesm vg guard --off 1; cp /run/lvm.conf /etc/lvm/lvm.conf")
-        self.run_on(2, "cp /etc/lvm/lvm.conf /run; sed -i -e /global_filter/d -e /use_devicesfile/d /etc/lvm/lvm.conf")
+        self.remove_filter_of_node_2()
         self.run_on(2, "pvesm vg guard; test -e /etc/lvm/devices/system.devices")
         self.on_lun(1, (1, 2, 3), f"pvesm vg extend {san.wwid(2)} --vgname ibm")
         self.assertEqual(group_on_node_2(), "ibm")
