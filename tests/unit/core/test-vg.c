@@ -76,6 +76,7 @@ static const char *run(enum vg_work work, const char *vg)
 #define N2(request) "n2 " request "\n"
 #define BOTH(request) N2(request) N1(request)
 #define LOCKED " (storage-ibm)"
+#define FOLLOW N2("guard-follow storage=ibm") /* the task succeeds even if this step fails */
 
 static const struct {
         enum vg_work work;
@@ -86,7 +87,7 @@ static const struct {
           BOTH("luns") N1("vg-create device=/dev/n1 host-id=1 locking=sanlock vgname=vg1")
                   N1("lock-start device=/dev/n1 host-id=1 vgname=vg1")
                           N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") },
-        { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) },
+        { VG_EXTEND, "vg1", BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW },
         { VG_REDUCE, "vg1", N1("luns") N2("vg-active vgname=vg1") N1("vg-reduce device=/dev/n1 vgname=vg1" LOCKED) },
         { VG_DESTROY, "vg2", BOTH("vg-info vgname=vg2") N2("lock-stop vgname=vg2") N1("vg-destroy vgname=vg2") },
         { VG_CONVERT, "vg1",
@@ -199,7 +200,7 @@ static void check_refused(Core *c)
 {
         (void) c;
         assert_memory_equal(play->calls.data, whole, play->calls.len);
-        assert_contains(play->text, "played");
+        assert_contains(play->text, strstr(play->calls.data, FOLLOW) ? "OK" : "played");
 }
 
 static void faults_at_each_step(void **state)
@@ -214,7 +215,8 @@ static void faults_at_each_step(void **state)
                 assert_true(n >= 5);
                 n_ended = 0;
                 assert_int_equal(nodes_cuts(PLAY_END, begin, check_ended), n);
-                assert_int_equal(n_ended, n - 1); /* the last cut is after the last step */
+                /* The last cut is after the last step, and the optional step has two more. */
+                assert_int_equal(n_ended, n - (strstr(whole, FOLLOW) ? 3 : 1));
                 nodes_refuse_each(whole, begin, check_refused);
         }
 }
@@ -225,7 +227,7 @@ static void open_lun_is_scanned_again(void **state)
         n_scans_open = 1;
         assert_string_equal(run(VG_EXTEND, "vg1"), "OK");
         assert_string_equal(play->calls.data,
-                            BOTH("luns") BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED));
+                            BOTH("luns") BOTH("luns") N1("vg-extend device=/dev/n1 vgname=vg1" LOCKED) FOLLOW);
         n_scans_open = 2;
         assert_contains(run(VG_EXTEND, "vg1"), "node n2 has it open");
         assert_string_equal(play->calls.data, BOTH("luns") BOTH("luns"));
