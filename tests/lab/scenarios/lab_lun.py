@@ -605,7 +605,7 @@ while usable() != 4:
         unplug = f"udevadm settle; multipath -R 5 -f {wwid}; udevadm settle; modprobe -r scsi_debug"
         self.addCleanup(self.on, 1, f"pvesm lun disallow {wwid}; {unplug}")
         self.must(1, f"pvesm lun allow {wwid}")
-        self.assertRegex(self.must(1, "multipathd show maps raw format '%w %Q'"), f"{wwid} 60 chk")
+        wait_until(lambda: f"{wwid} 60 chk" in self.must(1, "multipathd show maps raw format '%w %Q'"), "it queues for 60 checks", 30, 1)
         self.must(1, unplug + "; echo >> /etc/pve/multipath.cfg; pvesm lun multipath")
         self.assertNotIn('no_path_retry "', self.must(1, "cat /etc/multipath/conf.d/storaged.conf"))
 
