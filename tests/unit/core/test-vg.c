@@ -193,6 +193,7 @@ static void check_ended(Core *c)
 {
         (void) c;
         assert_memory_equal(play->calls.data, whole, play->calls.len);
+        assert_true(has_changed() || !str_eq(play->text, "OK"));
         n_ended += !str_eq(play->text, "OK");
 }
 
