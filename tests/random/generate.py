@@ -108,8 +108,6 @@ def can_follow(first, second):
         return not needs & {{"overlay": ops.no_overlay, "save": ops.unsaved}.get(first.verb)}
     if needs & {ops.quiet, ops.all_healthy} or second == first or (verb.is_fault and second.there):
         return False
-    if first.verb == "full-disk" and not first.there and ops.can_redefine in needs:
-        return False
     if first.verb == "power-cut" or faults.is_off in VERBS[first.verb].needs:
         return faults.is_on not in needs if verb.is_fault else second.there or second.verb == "rescue"
     return True

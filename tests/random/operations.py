@@ -105,11 +105,6 @@ def has_overlay(w, step):
     return bool(w.overlays)
 
 
-def can_redefine(w, step):
-    """On a full root disk, libvirt switches the guest's image, fails to save its definition, and calls no hook."""
-    return "full-disk" not in w.cures or w.sick != w.guest.home
-
-
 def no_clone(w, step):
     return w.history.layout != "clone"
 
@@ -457,7 +452,7 @@ def autostart(w, step, hold):
     w.guest.has_autostart = True
 
 
-@verb(running, no_overlay, unlocked, can_redefine, lambda w, step: not w.has_local_disk(), owners=LIBVIRT, weight=2)
+@verb(running, no_overlay, unlocked, lambda w, step: not w.has_local_disk(), owners=LIBVIRT, weight=2)
 def overlay(w, step, hold):
     """The first half of the usual backup script. The checks can't follow an overlay on a node's own storage."""
     below = w.guest.volumes
@@ -478,12 +473,12 @@ def commit_overlays(w, options):
         w.sh(w.guest.home, f"rm {path}")
 
 
-@verb(running, unlocked, has_overlay, can_redefine, owners=LIBVIRT, weight=2)
+@verb(running, unlocked, has_overlay, owners=LIBVIRT, weight=2)
 def commit(w, step, hold):
     commit_overlays(w, " --shallow")
 
 
-@verb(running, unlocked, has_overlay, no_clone, can_redefine, owners=LIBVIRT, weight=2)
+@verb(running, unlocked, has_overlay, no_clone, owners=LIBVIRT, weight=2)
 def deep_commit(w, step, hold):
     """As most scripts do it. It merges into the oldest file of a chain, so the snapshots are lost, but the disk must not be."""
     for disk in w.disks.values():
