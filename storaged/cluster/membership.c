@@ -345,6 +345,18 @@ bool membership_is_majority(const Membership *m)
         return membership_is_quorate(m) && m->has_list && (is_most(m, votes) || m->is_pulse_majority);
 }
 
+bool membership_needs_all(const Membership *m)
+{
+        uint64_t all = m->list.device_votes;
+
+        VEC_EACH (n, &m->list.nodes)
+                all += n->votes;
+        VEC_EACH (n, &m->list.nodes)
+                if (all - n->votes > all / 2)
+                        return false;
+        return m->has_list && m->list.nodes.n > 1 && !membership_get_split_option(m);
+}
+
 const char *membership_get_split_option(const Membership *m)
 {
         if (m->list.is_two_node)

@@ -54,6 +54,8 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err);
 bool membership_is_majority(const Membership *m);
 /* The votes that this takes. */
 uint64_t membership_get_majority(const Membership *m);
+/* Whether it is known that the loss of any member ends the quorum, as with two nodes and no quorum device. */
+bool membership_needs_all(const Membership *m);
 /* Whether an administrator has confirmed that it is off. Then a majority does without it, until it is online again. */
 void membership_set_confirmed_off(Membership *m, const char *name, bool is_off);
 /* The option of corosync.conf by which both sides of a split can be quorate, or NULL. */

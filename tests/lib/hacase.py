@@ -131,7 +131,7 @@ class HaCase(ClusterfsTest):
         shim = os.path.join(self.tmp, "watchdog.so")
         run("cc", "-shared", "-fPIC", "-o", shim, os.path.join(REPO, "tests/lib/watchdog.c"))
         self.env = {"LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"}
-        self.n1, self.n2, self.n3 = self.nodes[:3]
+        self.n1, self.n2, self.n3 = [*self.nodes, None][:3]
         self.guests, self.resets, self.doubles = {}, [], set()
         self.images = Path(self.tmp, "images")
         self.images.mkdir()

@@ -14,13 +14,11 @@
 void check_quorum_rules(Doctor *d)
 {
         const char *option = membership_get_split_option(d->core->members);
-        size_t n = 0;
 
-        (void) membership_get_members(d->core->members, &n);
-        if (n == 2 && membership_get_device_votes(d->core->members) == 0 && fencing_get_watchdog_fd(d->core) >= 0)
+        if (membership_needs_all(d->core->members) && fencing_is_automatic(d->core))
                 doctor_row(d, "warning", "FENCING_TWO_VOTES", "cluster.cfg",
                            "add a third node or a quorum device, or run `pvesm fencing set --mode manual`",
-                           "if one of the two nodes fails or reboots, the watchdog resets the other");
+                           "automatic fencing has no effect, because neither node has a majority without the other");
         if (option)
                 doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
                            "add a quorum device or a node, and remove that option",

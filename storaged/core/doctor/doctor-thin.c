@@ -12,7 +12,7 @@
 #include "core/volume/unleased.h"
 #include "wire/volname.h"
 
-/* Of two nodes, the survivor has no majority: its watchdog would reset it, too. */
+/* Of two nodes, the survivor has no majority, so it would fence nobody. */
 static const char *advise_on_fencing(const Core *c, const Roster *roster)
 {
         if (pve_is_host(c))

@@ -423,12 +423,13 @@ static int follow_guard(Fencing *f, struct storaged_error *err)
 /*
  * It is first armed in a majority, so that a node that boots alone is not reset again and again. A storaged that
  * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
+ * Where no node can be replaced, it would only reset the survivor.
  */
 static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
 {
         json_object *entry = json_get(roster->fenced, f->core->node);
         const FencingOptions *o = &roster->options;
-        bool is_wanted = o->is_automatic && roster->is_cluster;
+        bool is_wanted = o->is_automatic && roster->is_cluster && !membership_needs_all(f->core->members);
         bool is_promised = roster_has_watchdog(roster, f->core->node) &&
                            str_eq(roster_get_text(roster, f->core->node, "boot"), boot);
         int r = follow_guard(f, err);

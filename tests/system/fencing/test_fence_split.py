@@ -39,6 +39,7 @@ class Watchdog(FenceCase):
         inbox = Inbox(self.n1.d, self.tmp)
         self.configure("fencing: auto\nfence-delay: 1\nwatchdog-timeout: 60\n")
         wait_until(lambda: all(self.node_state(n.name)["watchdog"] for n in self.nodes), "all watchdogs are armed", 60)
+        self.assertEqual({row["code"] for row in self.n1.d.get("/nodes/n1/doctor") if "the watchdog resets" in row["summary"]}, {"LINK_SHARED"})
         self.n1.wait_unlocked()
         self.n3.stop_network()
         wait_until(lambda: self.node_state()["state"] == "incomplete", "the fence fails", 60)
@@ -66,13 +67,12 @@ class TwoVotes(FenceCase):
     n_nodes = 2
     has_watchdogs = True
 
-    def test_the_doctor_names_what_would_reset_a_healthy_node(self):
-        def risks():
-            return {row["code"] for row in self.n1.d.get("/nodes/n1/doctor") if "the watchdog resets" in row["summary"]}
-        self.assertEqual(risks(), set())
+    def test_no_watchdog_would_reset_the_survivor(self):
+        self.assertNotIn("FENCING_TWO_VOTES", self.problems(self.n1))
         self.configure("fencing: auto\nfence-delay: 3600\n")
-        wait_until(lambda: self.node_state("n1")["watchdog"], "the watchdog is armed", 60)
-        self.assertEqual(risks(), {"LINK_SHARED", "FENCING_TWO_VOTES"})
+        wait_until(lambda: "FENCING_TWO_VOTES" in self.problems(self.n1), "n1 has read the option", 60)
+        self.assertNotIn("is armed", self.n1.d.log)
+        self.assertFalse(self.node_state("n1")["watchdog"])
 
 
 class Split(FenceCase):

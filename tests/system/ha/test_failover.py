@@ -301,6 +301,24 @@ class ShortOutage(Case):
         self.assertIs(self.manager(), manager)
 
 
+class TwoVotes(Case):
+    n_nodes = 2
+
+    def test_the_survivor_keeps_its_guests_and_takes_the_others_only_after_confirm_off(self):
+        self.add_guests(a=self.n1, b=self.n2)
+        pid = self.n1.pid_of("a")
+        self.n1.wait_unlocked()
+        self.n2.lose_power()
+        end = time.monotonic() + self.watchdog_s + 5
+        self.wait(lambda: time.monotonic() > end or not self.n1.runs("a"), "a watchdog would have expired")
+        self.assertEqual((self.running("a"), self.running("b"), self.resets), ([self.n1], [], []))
+        run(*self.n1.in_network(), "corosync-quorumtool", "-e", "1", check=False)
+        self.wait(self.n1.is_writable, "n1 has quorum")
+        self.wait(lambda: self.n1.d.pvesm("ha", "confirm-off", "n2", check=False).rc == 0, "n2 is confirmed as off")
+        self.wait_runs("b", self.n1)
+        self.assertEqual(self.n1.pid_of("a"), pid)
+
+
 class SmallNode(HaNode):
     def __init__(self, lab, number):
         super().__init__(lab, number)

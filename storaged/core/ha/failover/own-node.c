@@ -146,6 +146,8 @@ static unsigned choose_timeout(const Core *c, const FencingOptions *o)
 {
         unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
 
+        if (membership_needs_all(c->members)) /* nothing can fail over, and the survivor would lose its guests */
+                return 0;
         return o->watchdog_s > least_s ? o->watchdog_s : least_s;
 }
 
