@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The in-use check for a change of a storage's definition. */
+/* The in-use check for changes that concern all volumes of a storage. */
 #include "core/guest/in-use.h"
 
 #include <errno.h>
 
 #include "core/config/traits.h"
+#include "core/guest/domain.h"
+#include "core/guest/places.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
+#include "wire/traits.h"
 #include "wire/volname.h"
 
 static bool moves(const Core *c, const StorageConfig *next, const char *content)
@@ -60,5 +64,70 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
                                         "--force",
                                         g->id, n->volid);
                 }
+        return r;
+}
+
+/* --- activation at boot */
+
+/* LVs that were named by hand keep their autoactivation. */
+static bool is_activated_on_demand(const Need *n, const char *storage)
+{
+        struct storaged_volname name;
+        bool is_there = volid_is_on(n->volid, storage);
+
+        VEC_EACH (alias, &n->aliases)
+                is_there |= volid_is_on(*alias, storage);
+        return n->volid && is_there && volname_parse(STORAGED_NAMING_LVM, strchr(n->volid, ':') + 1, &name, NULL) >= 0;
+}
+
+static int refuse_boot(const Guest *g, const char *volid, const char *remedy, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY, "nothing would activate volume '%s' for guest %s after a reboot: %s", volid,
+                         g->id, remedy);
+}
+
+static int check_configured_paths(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory confs = { 0 };
+        int r = job_read_configs(j, NULL, &confs, err);
+
+        INVENTORY_EACH (g, &confs)
+                GUEST_EACH_NEED (n, g) {
+                        AUTO(need_deinit) Need place = { 0 };
+
+                        if (r < 0 || n->volid || !path_is_device(n->path ?: "") || !need_is_current(n))
+                                continue;
+                        r = job_guest_locate(j, n->path, &place, err);
+                        if (r >= 0 && is_activated_on_demand(&place, storage))
+                                r = refuse_boot(g, place.volid, GUEST_HAS_PATH, err);
+                }
+        return r;
+}
+
+static int check_activator(Job *j, const Guest *g, const Need *n, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (g->owner == GUEST_LIBVIRT && !domain_has_hook(job_get_core(j)))
+                return refuse_boot(g, n->volid, "install storaged-libvirt on all nodes", err);
+        if (g->owner != GUEST_QEMU || !g->is_running || !(n->is_written || need_get_lease(g, n) == NEED_LEASE_TAKE))
+                return 0;
+        if (job_read_records(j, n->volid, &v, err) < 0)
+                return err->code;
+        if (v->is_shared_disk || volume_was_asked_for(v))
+                return 0;
+        return refuse_boot(g, n->volid, "run `pvesm activate` on its node, now and before each start", err);
+}
+
+int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)
+{
+        const InventoryQuery query = { INVENTORY_VISIBLE, .storage = storage, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
+
+        INVENTORY_EACH (g, &guests)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && need_is_current(n) && is_activated_on_demand(n, storage))
+                                r = check_activator(j, g, n, err);
         return r;
 }

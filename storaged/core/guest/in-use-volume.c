@@ -21,6 +21,7 @@
 #include "core/volume/managed.h"
 #include "core/volume/state.h"
 #include "core/volume/volume-job.h"
+#include "wire/json-build.h"
 #include "wire/json-rows.h"
 
 #define TURN_WAIT_USEC (120 * USEC_PER_SEC)
@@ -296,6 +297,24 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
         return job_check_stop(j, err);
 }
 
+/* The repair of a volume group ends its autoactivation. */
+static int check_repair(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const VolumeJob *request = data;
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+        AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code")), *repairs = NULL;
+        int r;
+
+        (void) ret;
+        if (!s || !s->is_shared || !storage_get_volume_group(s) || json_get_bool(request->args, "dry_run", false))
+                return 0;
+        if (json_add_bool01(args, "dry_run", true) < 0)
+                return error_oom(err);
+        r = job_volume(j, &(VolumeCall) { VOLUME_REPAIR, request->storage, .args = args, .is_part = true }, &repairs,
+                       err);
+        return r < 0 || json_count_rows(repairs) == 0 ? r : job_check_boot_in_use(j, request->storage, err);
+}
+
 /* --- leases */
 
 /* A disk is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
@@ -568,6 +587,10 @@ void check_in_use(VolumeJob *request)
         JobSpec spec = { .name = "check", .run = request->is_check_final ? check_run : preview_run };
         Checked *g;
 
+        if (is_op(request, VOLUME_REPAIR) && !request->is_check_final) {
+                volume_job_step(request, check_repair, volume_job_proceed);
+                return;
+        }
         if (!is_concerned(request)) {
                 volume_job_proceed(request);
                 return;

@@ -161,7 +161,7 @@ static int take_location(Need *found, Need *n)
                 return 0;
         n->volid = TAKE(found->volid);
         if (n->volid)
-                return str_printf(&n->pinned, "its configuration has the path: change that to the volume id");
+                return str_printf(&n->pinned, "%s", GUEST_HAS_PATH);
         if (!n->is_drive && guestconf_may_name_volume(n->path))
                 n->role = NEED_UNKNOWN;
         return 0;

@@ -75,6 +75,11 @@ bool volume_may_have_lapsed(const VolumeRecords *v, const char *boot)
         return lease_has_lapsed(&v->lease, boot);
 }
 
+bool volume_was_asked_for(const VolumeRecords *v)
+{
+        return lease_is_held(&v->lease) && v->lease.boot[0] && !v->lease.is_followed;
+}
+
 Tenure volume_get_tenure(const VolumeRecords *v, const char *node)
 {
         return volume_get_place(v, node) == HELD_HERE ? (Tenure) { v->lease.since, v->lease.generation }

@@ -37,6 +37,9 @@ int volume_check_migration(const VolumeRecords *v, const char *node, const char 
 /* Whether its only holder, which is now in that boot, may no longer need it. */
 bool volume_may_have_lapsed(const VolumeRecords *v, const char *boot);
 
+/* Whether somebody has activated it. Otherwise it is free, or storaged has found it in use. */
+bool volume_was_asked_for(const VolumeRecords *v);
+
 /* One uninterrupted time in which a node has held a volume. Zeroed: the node does not hold it alone. */
 typedef struct Tenure {
         uint64_t since_s, generation;

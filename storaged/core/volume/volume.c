@@ -445,7 +445,7 @@ void volume_job_proceed(VolumeJob *j)
 static void job_prepare(VolumeJob *j)
 {
         j->check_usec = j->lock || ++j->n_checks == CHECKS_MAX ? 0 : now_usec();
-        if (volume_op_has(j->op, OP_WRITES | OP_READS))
+        if (volume_op_has(j->op, OP_WRITES | OP_READS) || j->op == &volume_ops[VOLUME_REPAIR])
                 job_check_guests(j);
         else
                 job_admit(j);

@@ -44,6 +44,16 @@ class Leases(FenceWords, LabCase):
         self.refused(2, f"pvesm activate {volume}", "is active on node 'n1'")
         self.must(2, "lvchange -ay ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
 
+    def test_2_autoactivation_stays_while_a_script_relies_on_it(self):
+        self.must(2, """vgchange -y --setautoactivation y ibm && lvcreate -y -L 4m -n vm-160-disk-0 ibm &&
+                  qemu-system-x86_64 -name old -S -m 16 -accel tcg,tb-size=16 -nodefaults -display none -daemonize -pidfile /run/old.pid \\
+                  -drive if=virtio,format=raw,file=/dev/ibm/vm-160-disk-0""", timeout=240)
+        self.refused(1, "pvesm repair ibm", "nothing would activate volume 'ibm:vm-160-disk-0' for guest old")
+        self.must(2, "pvesm activate ibm:vm-160-disk-0", timeout=120)
+        self.assertIn("is not activated at boot", self.must(1, "pvesm repair ibm", timeout=120))
+        self.must(2, "pkill -F /run/old.pid; pidwait -F /run/old.pid; true")
+        self.must(2, "pvesm deactivate ibm:vm-160-disk-0 && pvesm free ibm:vm-160-disk-0", timeout=240)
+
     def test_2_on_proxmox_ve_a_node_without_storaged_stops_only_its_own_guests(self):
         conf, volume = "/etc/pve/nodes/n2/qemu-server/100.conf", "ibm:vm-100-disk-0"
         self.must(1, f"pvesm deactivate {volume} && install /bin/false /usr/sbin/qm", timeout=120)

@@ -109,6 +109,24 @@ class LvmImport(unittest.TestCase):
         self.assertEqual(at_boot.split(), ["data", "vm-backups"])
         self.assertNotIn("VG_AUTOACTIVATION", self.daemon.pvesm("doctor", check=False).out)
 
+    def test_a_repair_is_refused_while_a_guest_relies_on_the_activation_at_boot(self):
+        for name in "data", VOLUME:
+            self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", name, "import")
+        for file, line in ((f"{NODE}/qemu-server/100.conf", f"scsi0: /dev/import/{VOLUME}"),
+                           ("other/lxc/100.conf", "mp0: /dev/mapper/import-vm--100--disk--0,mp=/srv"),
+                           (f"{NODE}/qemu-server/100.conf", f"args: -drive file=/dev/import/{VOLUME},if=virtio")):
+            conf = pathlib.Path(self.root, "etc/pve/nodes", file)
+            conf.parent.mkdir(parents=True, exist_ok=True)
+            conf.write_text(line + "\n")
+            self.assertIn(f"nothing would activate volume 'san:{VOLUME}' for guest 100", self.daemon.pvesm("repair", "san", check=False).err, line)
+            self.assertIn("VG_AUTOACTIVATION", self.daemon.pvesm("doctor", check=False).out)
+            conf.unlink()
+        conf.write_text(f"scsi0: san:{VOLUME}\nscsi1: /dev/import/data\n")
+        self.daemon.pvesm("repair", "san")
+        self.assertNotIn("VG_AUTOACTIVATION", self.daemon.pvesm("doctor", check=False).out)
+        conf.write_text(f"scsi0: /dev/import/{VOLUME}\n")
+        self.daemon.pvesm("repair", "san")  # nothing is left to change
+
     def test_doctor_reports_two_storages_on_one_group(self):
         def reported():
             return sorted(r["object"] for r in self.daemon.get("/nodes/localhost/doctor") if r["code"] == "VG_USED_TWICE")
