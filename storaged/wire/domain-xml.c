@@ -130,6 +130,17 @@ int domain_xml_read_disks(const char *xml, DomainDisks *ret)
         return r;
 }
 
+bool domain_xml_has_source(const char *xml, const char *image)
+{
+        for (const char *end; (xml = strstr(xml, "<source ")) && (end = strchr(xml, '>')); xml = end) {
+                AUTO(freep) char *found = NULL;
+
+                if (copy_value(find_image(xml, end), &found) >= 0 && str_eq(found, image))
+                        return true;
+        }
+        return false;
+}
+
 int domain_xml_has_switched(const char *before, const char *after)
 {
         AUTO(domain_disks_deinit) DomainDisks old = { 0 }, now = { 0 };

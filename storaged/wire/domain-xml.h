@@ -28,6 +28,8 @@ const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
 int domain_xml_read_disks(const char *xml, DomainDisks *ret);
 /* Whether a disk has got another image, as by a snapshot or a pivot. 1, 0 or -ENOMEM. */
 int domain_xml_has_switched(const char *before, const char *after);
+/* Whether the image is a disk, a layer of one, or the target of a copy. */
+bool domain_xml_has_source(const char *xml, const char *image);
 /* "" if there is none, or `xml` is NULL. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
 /* QEMU's process in a status file, or 0. */

@@ -457,17 +457,21 @@ def overlay(w, step, hold):
     """The first half of the usual backup script. The checks can't follow an overlay on a node's own storage."""
     below = w.guest.volumes
     name = f"nightly{next(w.numbers)}"
-    w.guest.virsh("snapshot-create-as", f"{name} --disk-only --atomic --no-metadata")
+    try:
+        w.guest.virsh("snapshot-create-as", f"{name} --disk-only --atomic --no-metadata")
+    except Refused:
+        if "full-disk" not in w.cures or name not in w.guest.virsh("domblklist"):  # it fails only after the switch
+            raise
     w.overlays = dict(below)
     if w.guest.has_ha and not w.sick:  # otherwise the result of a power cut would depend on the timing
         w.peek(w.guest.home, f"timeout 60 sh -c 'until grep -q {name} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
-    if not w.held and not w.cures.keys() - {"storaged"}:  # else a guard may have paused it
+    if not w.held and not w.cures.keys() - {"storaged", "full-disk"}:  # else a guard may have paused it
         checks.guest_writes(w, w.guest)
 
 
 def commit_overlays(w, options):
     for letter in list(w.overlays):
-        path = w.guest.path(letter)
+        path = w.guest.virsh("domblklist").partition(f" vd{letter} ")[2].split()[0]  # on a full disk, the stored definition lags
         w.guest.virsh("blockcommit", f"vd{letter} --active --pivot{options}")
         del w.overlays[letter]
         w.sh(w.guest.home, f"rm {path}")

@@ -73,14 +73,14 @@ int domain_list_names(const Core *c, const char *top, StrList *ret, struct stora
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't list /%s/libvirt/qemu: %s", top, strerror(-r)) : 0;
 }
 
-char *domain_read_status(const Core *c, const char *name)
+char *domain_read_file(const Core *c, const char *top, const char *name)
 {
         AUTO(freep) char *path = NULL;
-        char *status = NULL;
+        char *xml = NULL;
 
-        if (str_printf(&path, "%s/run/libvirt/qemu/%s.xml", c->paths.root, name) >= 0)
-                (void) fs_read_file(path, DOMAIN_STATUS_MAX, &status, NULL);
-        return status;
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
+                (void) fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL);
+        return xml;
 }
 
 char *domain_find_status(const Core *c, const char *text)
@@ -89,7 +89,7 @@ char *domain_find_status(const Core *c, const char *text)
 
         (void) domain_list_names(c, "run", &names, NULL);
         VEC_EACH (name, &names) {
-                AUTO(freep) char *status = domain_read_status(c, *name);
+                AUTO(freep) char *status = domain_read_file(c, "run", *name);
 
                 if (status && strstr(status, text))
                         return TAKE(status);

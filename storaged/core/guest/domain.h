@@ -72,8 +72,8 @@ int job_domain_define(Job *j, const char *xml, struct storaged_error *err);
 int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
                     struct storaged_error *err);
 
-/* libvirt's status file of a running domain, or NULL. The caller frees it. */
-char *domain_read_status(const Core *c, const char *name);
+/* Its stored definition (`top` is "etc") or its status file ("run"), or NULL. The caller frees it. */
+char *domain_read_file(const Core *c, const char *top, const char *name);
 /* The first of libvirt's status files that contains the text, or NULL. The caller frees it. */
 char *domain_find_status(const Core *c, const char *text);
 /* Whether libvirt's files show that this guest runs here, and is not being migrated away. */

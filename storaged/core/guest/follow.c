@@ -16,6 +16,7 @@
 #include "core/guest/places.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/saved.h"
+#include "core/guest/unsaved.h"
 #include "core/guest/volumes.h"
 #include "core/volume/lapse.h"
 #include "core/volume/managed.h"
@@ -207,7 +208,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
                 guest_volumes_deinit(&f->volumes);
         f->pid = pid;
         if (pid > 0)
-                r = follow_guest(j, f, err);
+                r = job_unsaved_check(j, f->name, &f->volumes, err) ?: follow_guest(j, f, err);
         if (r == 0)
                 f->seen = seen;
         return r;

@@ -299,7 +299,7 @@ static int define_running(Job *j, const char *name, const char *copy, struct sto
 {
         const Core *c = job_get_core(j);
         const uint64_t status_ns = domain_look(c, "run", name).mtime_ns;
-        AUTO(freep) char *status = domain_read_status(c, name);
+        AUTO(freep) char *status = domain_read_file(c, "run", name);
         AUTO(domain_deinit) Domain d = { 0 };
         int r = job_domain_read(j, name, &d, err);
 
@@ -416,7 +416,7 @@ static int note_mirror(Job *j, const Need *disk, const char *from, const char *t
 static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun *before, HaLastRun *ret,
                      struct storaged_error *err)
 {
-        AUTO(freep) char *status = domain_read_status(job_get_core(j), p->guest.name);
+        AUTO(freep) char *status = domain_read_file(job_get_core(j), "run", p->guest.name);
         int r = str_set(&ret->node, job_get_core(j)->node) < 0 ? error_oom(err) : 0;
 
         ret->has_block_job = status && strstr(status, "<blockjob ");

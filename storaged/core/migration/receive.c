@@ -209,7 +209,8 @@ static int update_definition(Job *j, const Migration *m, struct storaged_error *
         if (r < 0 && r != -ESRCH)
                 return r;
         r = d.is_persistent ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
-        if (r > 0 && (status = domain_read_status(job_get_core(j), m->name))) /* the source's may be the newer one */
+        if (r > 0 &&
+            (status = domain_read_file(job_get_core(j), "run", m->name))) /* the source's may be the newer one */
                 r = domain_xml_has_switched(m->xml, status);
         if (r > 0)
                 log_warning("guest %s keeps its definition here, whose disks differ from those on node %s", m->name,

@@ -376,6 +376,40 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "destroy", "firewall")
         self.assertIn("can't be asked", self.virsh(n1, "create", self.variant(n1, "firewall", shared), check=False).err)
 
+    def start_defined(self):
+        """Returns the file of its definition."""
+        self.virsh(self.n1, "define", self.variant(self.n1, "web", self.n1.d.path(self.volid), ("</os>", "</os><features><acpi/></features>")))
+        self.virsh(self.n1, "start", "web", "--paused")
+        leases = pathlib.Path(self.shared, "priv/storaged/leases/pool")
+        wait_until(lambda: any("followed" in p.read_text() for p in leases.glob("*raw")), "it is followed")
+        return pathlib.Path(self.n1.root, "etc/libvirt/qemu/web.xml")
+
+    def test_a_switch_that_libvirt_could_not_save_is_saved_later(self):
+        stored = self.start_defined()
+        obstacle, copy = stored.with_suffix(".xml.new"), self.n1.d.path(self.n1.d.alloc("pool", 100, size="16M"))
+        pivot = "blockcopy", "web", "vda", copy, "--reuse-external", "--format=raw", "--transient-job", "--pivot"
+        snapshot = "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata"
+        for image, is_down, words in (copy, False, pivot), (".nightly", True, snapshot):
+            if is_down:
+                self.n1.d.stop()
+            obstacle.mkdir()
+            self.virsh(self.n1, *words, check=False)
+            self.assertIn(image, self.virsh(self.n1, "domblklist", "web").out)
+            self.assertNotIn(image, stored.read_text())
+            obstacle.rmdir()
+            if is_down:
+                self.n1.start()
+            wait_until(lambda image=image: image in stored.read_text(), "the definition names " + image, 60)
+
+    def test_a_definition_that_was_edited_by_hand_is_not_overwritten(self):
+        stored = self.start_defined()
+        stored.write_text(stored.read_text().replace("disk-0", "disk-9"))
+        for slot in "vdb", "vdc":  # the second lease shows that the first change has been dealt with
+            self.volid = self.n1.d.alloc("pool", 100, size="16M")
+            self.virsh(self.n1, "attach-disk", "web", self.n1.d.path(self.volid), slot, "--live")
+            wait_until(self.held, "the new disk has its lease", 60)
+        self.assertIn("disk-9", stored.read_text())
+
     def test_what_libvirt_would_start_starts(self):
         n1, n2 = self.nodes
         path = n1.d.path(self.volid)

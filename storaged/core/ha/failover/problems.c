@@ -153,7 +153,7 @@ static void check_halted(Problems *list, const char *id)
         const Resident *r = resident_find(list->core, id);
         AUTO(freep)
         char *status = r && resident_is_domain(r) && r->is_wanted && r->pid > 0
-                               ? domain_read_status(list->core, r->guest.name)
+                               ? domain_read_file(list->core, "run", r->guest.name)
                                : NULL;
 
         for (size_t i = 0; status && i < ELEMENTSOF(states); i++)

@@ -130,6 +130,22 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
         return domain ? 0 : domain_fail("store the definition", err);
 }
 
+/* Removing metadata that no guest has makes libvirt write what it has in memory. Defining it anew could undo a change.
+ */
+static bool try_to_save(virDomain *domain)
+{
+        return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, NULL, NULL, "urn:storaged:none",
+                                    VIR_DOMAIN_AFFECT_CONFIG) == 0;
+}
+
+/* The file `reserve` is deleted at the last moment, since whatever has filled the disk takes any room. */
+static int save(virDomain *domain, const char *reserve, struct storaged_error *err)
+{
+        if (try_to_save(domain) || (unlink(reserve) == 0 && try_to_save(domain)))
+                return 0;
+        return domain_fail("store the definition", err);
+}
+
 /* All disks change at once. libvirt reads their chains from the images. */
 static int set_overlays(virDomain *domain, json_object *tops, struct storaged_error *err)
 {
@@ -201,6 +217,8 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                 return r ?: describe(domain, true, ret, err) ?: snapshots_read(domain, *ret, err) ?: checkpoints_read(domain, *ret, err);
         if (str_eq(op, "set-history"))
                 return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        if (str_eq(op, "save"))
+                return r < 0 ? r : save(domain, json_get_string(args, "reserve") ?: "", err);
         if (str_eq(op, "set-overlays"))
                 return r < 0 ? r : set_overlays(domain, json_get(args, "tops"), err);
         if (str_eq(op, "make-optional"))
