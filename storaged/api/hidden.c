@@ -169,7 +169,7 @@ static bool names_hidden_guest(const Request *r, const Words *w)
                           "stopped");
 }
 
-/* `text` follows "vm:", which may also begin the id of a volume. */
+/* `text` follows the name of an alarm, or "vm:", which may also begin the id of a volume. */
 static bool names_hidden_resource(const Request *r, const char *text)
 {
         char name[STORAGE_ID_MAX];
@@ -232,7 +232,8 @@ static bool names_hidden(View v, const char *text)
                         continue;
                 if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
                         return true;
-                if (n_volname > 0 && str_eq(w.now, "vm") && names_hidden_resource(v.request, volname))
+                if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused") &&
+                    names_hidden_resource(v.request, volname))
                         return true;
                 if (v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len && is_hidden_guest(v.request, w.now))
                         return true;

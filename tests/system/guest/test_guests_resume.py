@@ -151,6 +151,9 @@ class Resume(DaemonTest):
             self.assertEqual([p["code"] for p in seen], codes)
             self.assertNotIn("web", str(seen))
             self.assertEqual(colleague.request("GET", "/cluster/problems", {"node": "n1"}).status, 400)
+        for hidden in "web", "idle":
+            auditor = Https(self.d, token=grant(self.root, {"/": "PVEAuditor", f"/vms/{hidden}": "NoAccess"}))
+            self.assertEqual("web" in str(auditor.get("/cluster/alarms")), hidden != "web")
         run_round(self.d)
         self.assertEqual((inbox.events(alarm), guest.state()), (["raised"], "io-error"))
         self.report()
