@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Guests and their disks. */
+#include "base/shell.h"
 #include "cli/follow.h"
 #include "cli/output.h"
 #include "cli/run.h"
@@ -48,9 +49,12 @@ static int run_guest_list(Cli *c)
         (void) fflush(stdout);
         (void) client_call(c->client, &(Request) { .method = "GET", .path = "/cluster/guests/stranded" }, &stranded,
                            &err);
-        JSON_EACH (row, stranded.data)
-                (void) fprintf(stderr, "guest %s is on the offline node %s: `pvesm guest recover` starts it here\n",
-                               json_get_string(row, "id"), json_get_string(row, "node"));
+        JSON_EACH (row, stranded.data) {
+                AUTO(freep) char *word = shell_quote(json_get_string(row, "id") ?: "");
+
+                (void) fprintf(stderr, "guest %s is on the offline node %s: `pvesm guest recover %s` starts it here\n",
+                               json_get_string(row, "id"), json_get_string(row, "node"), word ?: "GUEST");
+        }
         return 0;
 }
 

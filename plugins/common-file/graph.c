@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/shell.h"
 #include "common-file/chain.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -54,17 +55,22 @@ static int write_level(Walk *w, const Level *l, bool is_first, struct storaged_e
 static int check_format(const Walk *w, const Level *l, const ImageInfo *info, const char *format,
                         struct storaged_error *err)
 {
+        AUTO(freep) char *backing = NULL, *file = NULL;
+
         if (strcmp(info->backing_format, format) == 0 || (!info->backing_format[0] && !w->is_by_headers))
                 return 0;
         if (info->backing_format[0])
                 return error_set(err, -EINVAL,
                                  "volume \"%s\": the header of %s says that its %s backing file \"%.128s\" is %s",
                                  w->vol->volname, l->rel, format, info->backing, info->backing_format);
+        backing = shell_quote(info->backing);
+        file = shell_quote(l->rel);
+        if (!backing || !file)
+                return error_set(err, -ENOMEM, "out of memory");
         return error_set(err, -EINVAL,
                          "volume \"%s\": the header of %s lacks the format of its backing file; stop its guest, then "
-                         "add it with `qemu-img rebase -u -f %s -b %.128s -F %s %s/%s`",
-                         w->vol->volname, l->rel, layout_format_name(l->format), info->backing, format, w->fs->path,
-                         l->rel);
+                         "add it with `qemu-img rebase -u -f %s -b %s -F %s %s/%s`",
+                         w->vol->volname, l->rel, layout_format_name(l->format), backing, format, w->fs->path, file);
 }
 
 /* Moves to the backing file: 1; 0: there is none. */

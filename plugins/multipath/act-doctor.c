@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shell.h"
+#include "base/str.h"
 #include "multipath/actions.h"
 #include "multipath/daemon.h"
 #include "multipath/inventory.h"
@@ -39,9 +41,12 @@ static size_t check_lun(Act *a, json_object *lun)
 
         if (strcmp(state, "ok") != 0) {
                 bool is_error = strcmp(state, "failed") == 0 || strcmp(state, "changed") == 0;
+                AUTO(freep) char *word = shell_quote(wwid);
+                char action[320];
 
-                row(a, is_error ? "error" : "warning", is_error ? "LUN_BROKEN" : "LUN_DEGRADED", wwid,
-                    "run `pvesm lun show` for details", act_text(lun, "reason"));
+                (void) snprintf(action, sizeof(action), "run `pvesm lun show %s` for details", word ?: "WWID");
+                row(a, is_error ? "error" : "warning", is_error ? "LUN_BROKEN" : "LUN_DEGRADED", wwid, action,
+                    act_text(lun, "reason"));
                 n++;
         }
         if (is_friendly(act_text(lun, "name"))) {

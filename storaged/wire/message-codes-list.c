@@ -195,11 +195,11 @@ const MessageCode message_codes[] = {
         { "DO_USE_OWN_TOOLS", "storaged does not support this type: use the storage with its own tools; if nothing on "
                               "this node needs it, list only the other nodes in its 'nodes'" },
         { "DO_MAKE_ROOM", "enlarge it, raise its quota, or move volumes to another storage" },
-        { "DO_TAKE_OVER",
-          "to run its guests elsewhere: `pvesm fence {node}`, then `pvesm activate VOLUME --force` on their new node" },
+        { "DO_TAKE_OVER", "to run its guests elsewhere: `pvesm fence {node}`, then `pvesm activate {volume} --force` "
+                          "on their new node" },
         { "DO_FREE_WORKERS", "repair the storage that they wait for; or move all guests away, then reboot" },
         { "DO_DECIDE_MIGRATION", "pvesm migrate commit if the guest runs on the target, else pvesm migrate abort" },
-        { "DO_SHOW_LUN", "run `pvesm lun show` for details" },
+        { "DO_SHOW_LUN", "run `pvesm lun show {wwid}` for details" },
         { "DO_ALLOW_ACCESS", "give this node write access; an NFS export needs no_root_squash" },
         { "DO_MAKE_WRITABLE", "export or mount it writable" },
         { "DO_FREE_SPACE", "free some space there" },
@@ -361,7 +361,7 @@ const MessageCode message_codes[] = {
         { "OPEN_TWICE", "a volume is open on nodes '{node}' and '{other}'" },
         { "BOTH_WRITE", "{reason}: if both write, they destroy its data" },
         { "DO_STOP_ONE", "unless its guest is being migrated, stop one of the two, then check the data; for a disk "
-                         "that is shared on purpose, run `pvesm shared-volume add`" },
+                         "that is shared on purpose, run `pvesm shared-volume add {volume}`" },
         { "VOLUME_OPEN_TWICE",
           "volume '{volume}' is open on nodes '{node}' and '{other}': if both write, they destroy its data" },
         { "ALARM_PATH_LOST", "node '{node}' has lost paths to {luns} LUN(s): {wwid} has {count} of {total}" },

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/shell.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/doctor/doctor.h"
@@ -42,7 +43,12 @@ static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
                 [FATE_RESTARTED] = "restarted", [FATE_WAITING] = "waiting", [FATE_STRANDED] = "stranded"
         };
         AUTO_JSON *row = guest_to_summary(g);
+        AUTO(freep) char *word = g->uuid ? shell_quote(g->id) : NULL, *action = NULL;
 
+        /* Only libvirt's guests outside HA come with a UUID. */
+        if (word &&
+            (str_printf(&action, "pvesm guest recover %s", word) < 0 || json_add_string(row, "action", action) < 0))
+                return -ENOMEM;
         return row ? json_add_string(row, "fate", names[fate]) ?: json_push(affects, TAKE(row)) : -ENOMEM;
 }
 

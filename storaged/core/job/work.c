@@ -2,6 +2,7 @@
 /* Reads only members that every release has stored, so the list also shows what older nodes are doing. */
 #include "core/job/work.h"
 
+#include "base/shell.h"
 #include "core/job/upid.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
@@ -55,10 +56,13 @@ int work_list_add(WorkList *list, const Work *work)
 {
         AUTO(strbuf_deinit) StrBuf resume = STRBUF_INIT, undo = STRBUF_INIT;
         AUTO_JSON *row = NULL;
+        AUTO(freep) char *word = shell_quote(work->object ?: "");
         Work w = *work;
 
-        record_expand(&resume, w.resume ?: "", w.object, NULL);
-        record_expand(&undo, w.undo ?: "", w.object, NULL);
+        if (!word)
+                return -ENOMEM;
+        record_expand(&resume, w.resume ?: "", word, NULL);
+        record_expand(&undo, w.undo ?: "", word, NULL);
         w.resume = resume.data;
         w.undo = undo.data;
         row = json_struct_new(fields, &w);

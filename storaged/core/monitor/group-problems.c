@@ -196,10 +196,12 @@ static void check_open_twice(Problems *list, const StorageConfig *s, const Watch
                 problem_add(list, &p, "%s: if both write, they destroy its data", p.reason);
                 return;
         }
-        p.remedy = "unless its guest is being migrated, stop one of the two, then check the data; for a disk that is "
-                   "shared on purpose, run `pvesm shared-volume add`";
         for (size_t i = 0; (row = json_get_row(w->open_twice, i)); i++) {
                 p.object = json_get_string(row, "volume");
+                p.remedy = problem_text(list,
+                                        "unless its guest is being migrated, stop one of the two, then check the data; "
+                                        "for a disk that is shared on purpose, run `pvesm shared-volume add %s`",
+                                        p.object);
                 problem_add(list, &p,
                             "volume '%s' is open on nodes '%s' and '%s': if both write, they destroy its data",
                             p.object, node, json_get_string(row, "node"));

@@ -9,11 +9,16 @@
 #include "core/monitor/state.h"
 #include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
+#include "wire/command-name.h"
 #include "wire/json-rows.h"
 
 #define PATH_TIMEOUT_MAX_S 600 /* a transport may be set to wait for ever */
 #define LUNS_NAMED_MAX 8       /* of one storage: a cable may carry paths to thousands */
-#define SHOW_LUN "run `pvesm lun show` for details"
+
+static const char *advise(Problems *list, const char *wwid)
+{
+        return problem_text(list, "run `pvesm lun show %s` for details", command_name_argument(wwid, "WWID"));
+}
 
 static uint64_t lost_since(const WatchedLun *w)
 {
@@ -31,7 +36,7 @@ typedef struct LunCount {
 static void add_lun(Problems *list, Problem p, const WatchedLun *w, const char *summary, LunCount *count)
 {
         p.lun = w->wwid;
-        p.remedy = SHOW_LUN;
+        p.remedy = advise(list, w->wwid);
         p.since = lost_since(w);
         if (now_usec() - w->lost_usec <
             (w->timeout_s < PATH_TIMEOUT_MAX_S ? w->timeout_s : PATH_TIMEOUT_MAX_S) * USEC_PER_SEC) {
@@ -138,8 +143,12 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
         for (size_t i = 0; storage && (lun = json_get_row(storage->luns, i)); i++) {
                 const char *wwid = json_get_string(lun, "wwid"), *failure = find_failure(lun, is_active);
                 uint64_t n_active = json_get_uint(lun, "n_active", 0), n_paths = json_get_uint(lun, "n_paths", 0);
-                Problem p = { NULL, SEVERITY_ERROR,     s->id,
-                              wwid, .remedy = SHOW_LUN, .since = lost_since(strmap_get(&m->luns->by_wwid, wwid)) };
+                Problem p = { NULL,
+                              SEVERITY_ERROR,
+                              s->id,
+                              wwid,
+                              .remedy = advise(list, wwid),
+                              .since = lost_since(strmap_get(&m->luns->by_wwid, wwid)) };
 
                 if (failure) {
                         p.code = "STORAGE_LUN_BROKEN";

@@ -9,6 +9,7 @@
 #include "core/monitor/state.h"
 #include "core/monitor/storage-watch.h"
 #include "core/storage/storage.h"
+#include "wire/command-name.h"
 #include "wire/json-rows.h"
 
 #define FULL_ERROR_PERCENT 95
@@ -159,13 +160,14 @@ static void check_holders(Problems *list, const StorageConfig *s)
         for (size_t i = 0; i < all->found.n; i++) {
                 const DeadHolder *h = &all->found.items[i];
                 Problem p = { "DEAD_HOLDER", .storage = s->id, .member = h->node, .is_cached = !h->is_member };
+                const char *only = list->use == PROBLEMS_EXAMINED && h->n_volumes == 1 ? h->volume : NULL;
 
                 if (!str_eq(h->storage, s->id))
                         continue;
                 p.remedy = problem_text(list,
-                                        "to run its guests elsewhere: `pvesm fence %s`, then `pvesm activate VOLUME "
+                                        "to run its guests elsewhere: `pvesm fence %s`, then `pvesm activate %s "
                                         "--force` on their new node",
-                                        h->node);
+                                        h->node, command_name_argument(only, "VOLUME"));
                 if (list->use == PROBLEMS_EXAMINED) /* other users may not see each volume */
                         problem_add(list, &p, "node '%s' is away and holds %u volume(s), including '%s'", h->node,
                                     h->n_volumes, h->volume);

@@ -199,6 +199,7 @@ class OneNode(DaemonTest):
         rows = checked(self.d, "/nodes/n1/doctor", "/nodes/{node}/doctor")
         self.assertIn("inactive: " + cause, [row["summary"] for row in rows])
         self.assertEqual([row["object"] for row in rows if row["code"] == "LUN_BROKEN"], [FIRST])
+        self.assertEqual({row["action"] for row in rows if "LUN_BROKEN" in row["code"]}, {f"run `pvesm lun show {FIRST}` for details"})
         san.fail(0)
         self.assertEqual([p["code"] for p in self.d.status("ibm")["problems"]], ["INACTIVE"])
 
@@ -242,6 +243,8 @@ class Cluster(ClusterTest):
         rows = {row["code"]: row for row in n1.d.get("/nodes/n1/doctor")}
         self.assertIn(volid, rows["DEAD_HOLDER"]["summary"])
         self.assertIn("`pvesm fence n3`", rows["DEAD_HOLDER"]["action"])
+        self.assertIn(f"`pvesm activate {volid} --force`", rows["DEAD_HOLDER"]["action"])
+        self.assertNotIn(volid, str(problem), "other users may not see it")
         self.assertRegex(rows["NODE_OFFLINE"]["action"], "`pvesm fence n3` before.*remove")
         n3.start_corosync()
         wait_until(lambda: "problems" not in n2.d.status("pool"), "the holder is back", 60)

@@ -162,6 +162,16 @@ class Images(DaemonTest):
             self.assertIn("isn't a template of this storage", self.fails(r))
             self.untouched("deletion of " + name)
 
+    def test_the_advice_for_a_missing_backing_format_can_be_pasted(self):
+        self.d.add_dir("chain", snapshot_as_volume_chain=1)
+        vol = self.d.alloc("chain", 100, "vm-100-bob's$(false).qcow2", "1M")
+        self.d.pvesm("snapshot", "add", vol, "one")
+        with open(self.d.path(vol), "r+b") as f:
+            f.seek(f.read(4096).index(bytes.fromhex("e2792aca")))
+            f.write(b"none")  # an extension of the header that nobody knows
+        run("sh", "-c", self.d.pvesm("snapshot", "remove", vol, "one", check=False).err.split("`")[1])
+        self.d.pvesm("snapshot", "remove", vol, "one")
+
     def test_a_template_is_not_taken_for_another_format(self):
         """A guest wrote a VMDK descriptor into its raw disk, and an old linked clone does not tell the template's format."""
         raw = self.guest + "/base-100-disk-0.raw"

@@ -285,6 +285,15 @@ static void each_kind_of_work_is_described(void **state)
         }
 }
 
+static void a_name_is_one_word_in_the_commands(void **state)
+{
+        AUTO(work_list_deinit) WorkList list = { 0 };
+
+        (void) state;
+        assert_int_equal(work_list_add(&list, &(Work) { "move", "s:1/$(id)'s", .undo = "pvesm unmark {name}" }), 0);
+        assert_string_equal(list.items[0].undo, "pvesm unmark 's:1/$(id)'\\''s'");
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
 
 int main(void)
@@ -299,6 +308,7 @@ int main(void)
                 TEST(each_kind_is_told_from_all_others),
                 TEST(the_manual_has_the_same_table),
                 TEST(each_kind_of_work_is_described),
+                TEST(a_name_is_one_word_in_the_commands),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

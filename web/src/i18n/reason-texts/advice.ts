@@ -63,9 +63,9 @@ export const advice: ReasonTexts = {
     'pvesm migrate commit, якщо машина працює на цільовому вузлі, інакше pvesm migrate abort',
   ],
   DO_SHOW_LUN: [
-    'Details zeigt `pvesm lun show`',
-    '运行 `pvesm lun show` 查看详情',
-    'подробиці покаже `pvesm lun show`',
+    'Details zeigt `pvesm lun show {wwid}`',
+    '运行 `pvesm lun show {wwid}` 查看详情',
+    'подробиці покаже `pvesm lun show {wwid}`',
   ],
   DO_ALLOW_ACCESS: [
     'diesem Knoten Schreibzugriff geben; ein NFS-Export braucht no_root_squash',
@@ -104,8 +104,8 @@ export const advice: ReasonTexts = {
     'збільште його, підвищте квоту або перенесіть томи до іншого сховища',
   ],
   DO_TAKE_OVER: [
-    'um seine Gäste anderswo zu starten: `pvesm fence {node}`, dann `pvesm activate VOLUME --force` auf ihrem neuen Knoten',
-    '要在别处运行其客户机：先 `pvesm fence {node}`，再在新节点上 `pvesm activate VOLUME --force`',
-    'щоб запустити його гостей деінде: `pvesm fence {node}`, потім `pvesm activate VOLUME --force` на їхньому новому вузлі',
+    'um seine Gäste anderswo zu starten: `pvesm fence {node}`, dann `pvesm activate {volume} --force` auf ihrem neuen Knoten',
+    '要在别处运行其客户机：先 `pvesm fence {node}`，再在新节点上 `pvesm activate {volume} --force`',
+    'щоб запустити його гостей деінде: `pvesm fence {node}`, потім `pvesm activate {volume} --force` на їхньому новому вузлі',
   ],
 };

@@ -37,9 +37,9 @@ export const alarms: ReasonTexts = {
     '{reason}: якщо писатимуть обидва, дані буде знищено',
   ],
   DO_STOP_ONE: [
-    'sofern der Gast nicht gerade migriert, einen der beiden stoppen und die Daten prüfen; für eine absichtlich geteilte Disk `pvesm shared-volume add` ausführen',
-    '除非客户机正在迁移，否则请停止其一并检查数据；对有意共享的磁盘请运行 `pvesm shared-volume add`',
-    'якщо машина не мігрує, зупиніть одну з двох і перевірте дані; для навмисно спільного диска виконайте `pvesm shared-volume add`',
+    'sofern der Gast nicht gerade migriert, einen der beiden stoppen und die Daten prüfen; für eine absichtlich geteilte Disk `pvesm shared-volume add {volume}` ausführen',
+    '除非客户机正在迁移，否则请停止其一并检查数据；对有意共享的磁盘请运行 `pvesm shared-volume add {volume}`',
+    'якщо машина не мігрує, зупиніть одну з двох і перевірте дані; для навмисно спільного диска виконайте `pvesm shared-volume add {volume}`',
   ],
   VOLUME_OPEN_TWICE: [
     "'{volume}' ist auf '{node}' und '{other}' geöffnet: schreiben beide, zerstören sie seine Daten",
