@@ -39,12 +39,11 @@ static bool has_same(json_object *a, json_object *b, const char *key)
         return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
 }
 
-/* Several nodes may report the same. The guests that a storage's problem affects differ by node. */
+/* Several nodes may report the same. */
 static bool is_same(json_object *a, json_object *b)
 {
         return has_same(a, b, "summary") && has_same(a, b, "object") && has_same(a, b, "severity") &&
-               has_same(a, b, "action") && has_same(a, b, "member") &&
-               (json_get(a, "member") || json_object_equal(json_get(a, "affects"), json_get(b, "affects")));
+               has_same(a, b, "action") && has_same(a, b, "member");
 }
 
 static bool is_repeated(json_object *rows, json_object *finding)
@@ -55,27 +54,57 @@ static bool is_repeated(json_object *rows, json_object *finding)
         return false;
 }
 
-/* What is said about an offline or silent node follows from that. Other findings are their own cause. */
+static bool has_code(json_object *row, const char *code)
+{
+        return str_eq(json_get_string(row, "code"), code);
+}
+
+static bool follows_from(json_object *finding, json_object *row)
+{
+        bool is_silent = has_code(row, "NODE_UNREACHABLE"), is_stuck = has_code(row, "CLUSTER_DIRECTORY_READ_ONLY");
+
+        if (has_code(finding, "HA_NODE_SILENT"))
+                return (is_silent || is_stuck) &&
+                       str_eq(json_get_string(row, "node"), json_get_string(finding, "member"));
+        if (!has_same(row, finding, "node"))
+                return false;
+        if (has_code(finding, "IDENTITY_DIFFERS"))
+                return is_silent || ((has_code(row, "INACTIVE") || has_code(row, "UNRESPONSIVE")) &&
+                                     has_same(row, finding, "object"));
+        return is_stuck && has_code(finding, "CHECK_FAILED") && !json_get(finding, "object");
+}
+
+/* All that is said about an offline node follows from that. Most other findings are their own cause. */
 static json_object *find_cause(json_object *rows, json_object *finding)
 {
-        const char *node = json_get_string(
-                finding, str_eq(json_get_string(finding, "code"), "NODE_UNREACHABLE") ? "node" : "member");
+        const char *node = json_get_string(finding, has_code(finding, "NODE_UNREACHABLE") ? "node" : "member");
 
         JSON_EACH (row, rows)
-                if (node && str_eq(json_get_string(row, "code"), "NODE_OFFLINE") &&
-                    str_eq(json_get_string(row, "member"), node))
+                if (node && has_code(row, "NODE_OFFLINE") && str_eq(json_get_string(row, "member"), node))
                         return row;
-        JSON_EACH (row, str_eq(json_get_string(finding, "code"), "IDENTITY_DIFFERS") ? rows : NULL)
-                if (str_eq(json_get_string(row, "code"), "NODE_UNREACHABLE") && has_same(row, finding, "node"))
+        JSON_EACH (row, rows)
+                if (follows_from(finding, row))
                         return row;
         return finding;
 }
 
-static void add_guests(StrBuf *b, json_object *finding, const char *fate, const char *label)
+/* Each node names its own guests for a storage, but the same ones for an offline node. */
+static json_object *list_guests(json_object *rows, json_object *finding)
+{
+        json_object *guests = json_object_new_array();
+
+        JSON_EACH (row, rows)
+                if (json_get(finding, "member") ? row == finding : is_same(row, finding))
+                        JSON_EACH (guest, json_get(row, "affects"))
+                                (void) json_push(guests, json_object_get(guest)); /* the problem is still shown */
+        return guests;
+}
+
+static void add_guests(StrBuf *b, json_object *guests, const char *fate, const char *label)
 {
         size_t n = 0;
 
-        JSON_EACH (guest, json_get(finding, "affects")) {
+        JSON_EACH (guest, guests) {
                 if (!str_eq(json_get_string(guest, "fate") ?: "", fate) || n++ >= GUESTS_SHOWN)
                         continue;
                 strbuf_addf(b, "%s%s", n == 1 ? label : ", ", json_get_string(guest, "name") ?: json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")) ?: "?");
@@ -89,6 +118,8 @@ static void add_guests(StrBuf *b, json_object *finding, const char *fate, const 
 static void add_finding(StrBuf *b, json_object *rows, json_object *row, const char *indent)
 {
         const char *object = json_get_string(row, "object"), *action = json_get_string(row, "action");
+        AUTO_JSON *guests = *indent ? NULL : list_guests(rows, row);
+        size_t n = 0;
 
         strbuf_addf(b, "%s%s %s%s%s", indent, json_get_string(row, "severity"), json_get_string(row, "code") ?: "",
                     object ? " " : "", object ?: "");
@@ -96,14 +127,16 @@ static void add_finding(StrBuf *b, json_object *rows, json_object *row, const ch
                 if (!json_get(row, "member") && json_get_string(other, "node") && is_same(other, row))
                         strbuf_addf(b, "%s%s", other == row ? " on " : ", ", json_get_string(other, "node"));
         strbuf_addf(b, ": %s\n", json_get_string(row, "summary") ?: "");
-        if (!*indent) {
-                add_guests(b, row, "", "  Affects: ");
-                add_guests(b, row, "restarted", "  Restarted: ");
-                add_guests(b, row, "waiting", "  Waiting for a restart: ");
-                add_guests(b, row, "stranded", "  Not restarted: ");
-        }
+        add_guests(b, guests, "", "  Affects: ");
+        add_guests(b, guests, "restarted", "  Restarted: ");
+        add_guests(b, guests, "waiting", "  Waiting for a restart: ");
+        add_guests(b, guests, "stranded", "  Not restarted: ");
         if (action)
                 strbuf_addf(b, "%s  What to do: %s\n", indent, action);
+        JSON_EACH (guest, guests)
+                if (json_get_string(guest, "action") && n++ < GUESTS_SHOWN)
+                        strbuf_addf(b, "%s    %s\n", n == 1 ? "  Then, to start a guest on this node:\n" : "",
+                                    json_get_string(guest, "action"));
 }
 
 static void show_cause(json_object *rows, json_object *cause)
@@ -111,7 +144,7 @@ static void show_cause(json_object *rows, json_object *cause)
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         add_finding(&b, rows, cause, "");
-        JSON_EACH (row, str_eq(json_get_string(cause, "code"), "NODE_OFFLINE") ? rows : NULL)
+        JSON_EACH (row, has_code(cause, "NODE_OFFLINE") ? rows : NULL)
                 if (row != cause && finding_is_problem(row) && json_get(row, "member") &&
                     find_cause(rows, row) == cause && !is_repeated(rows, row))
                         add_finding(&b, rows, row, "  ");

@@ -31,7 +31,8 @@ static void report_failure(Doctor *d, json_object *failure)
         for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
                 if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
                         first = fate;
-        if (!first)
+        /* HA_DISARMED says that once, for all nodes. */
+        if (!first || str_skip(json_get_string(first, "reason") ?: "", "HA is disarmed"))
                 return;
         if (n_lost > 1)
                 (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);

@@ -76,6 +76,17 @@ class Recover(LibvirtCase):
         self.assertIn("3600", self.n2.d.pvesm("guest", "recover", "web", check=False).err)
         self.assertFalse(self.n2.has("web"))
 
+    def test_the_doctor_prints_the_command_that_starts_it(self):
+        self.n1.virsh("domrename", "web", "old web")
+        self.wait(lambda: all(any("old web" in path.read_text() for path in Path(self.n2.pve, "priv/storaged", kind).glob("*.json"))
+                              for kind in ("domains", "definitions")), "it is published")
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.d.get("/cluster/guests/stranded"), "it is listed")
+        self.assertIn("    pvesm guest recover 'old web'\n", self.n2.d.pvesm("doctor", "--human", check=False).out)
+        self.assertIn("`pvesm guest recover 'old web'`", self.n2.d.pvesm("guest", "list").err)
+        self.wait(lambda: self.n2.d.pvesm("guest", "recover", "old web", check=False).rc == 0, "it starts")
+
     def test_a_stopped_guest_does_not_migrate_without_its_uefi_variables(self):
         xml = Path(self.tmp, "uefi.xml")
         xml.write_text(self.n1.virsh("dumpxml", "web").out.replace(

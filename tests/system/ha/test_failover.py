@@ -425,6 +425,17 @@ class Outages(Case):
         self.assertIn("fencing disarming, node", other.pvesm("ha", "status").out)
         other.pvesm("fencing", "set", "--mode", "manual")
 
+    def test_a_silent_node_and_disarmed_ha_are_one_problem_each(self):
+        def told():
+            return self.n1.d.pvesm("doctor", "--all", "--human", check=False).out
+        self.add_guests(web=self.n1)
+        self.n3.d.kill()
+        self.wait(lambda: ("HA_NODE_SILENT", "n3") in self.problems(self.n1), "n3 is missed")
+        self.n1.d.pvesm("ha", "crm-command", "disarm-ha", "freeze")
+        self.wait(lambda: "HA_DISARMED" in told(), "it is disarmed")
+        self.assertIn("NODE_UNREACHABLE on n3", told())
+        self.assertNotRegex(told(), "HA_NODE_SILENT|HA_FAILURE_NOT_ABSORBED")
+
     def test_all_nodes_shut_down_together_and_return_with_the_same_boot_id(self):
         self.add_guests(web=self.n3)
         other = self.enterContext(subprocess.Popen([QEMU, "-M", "none", "-nodefaults", "-display", "none", "-pidfile", self.n1.root + "/other.pid"],

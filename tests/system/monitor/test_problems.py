@@ -249,6 +249,20 @@ class Cluster(ClusterTest):
         n3.start_corosync()
         wait_until(lambda: "problems" not in n2.d.status("pool"), "the holder is back", 60)
 
+    def test_a_storage_that_fails_everywhere_is_one_problem(self):
+        n1, n2, _ = nodes = self.start()
+        os.mkdir(path := self.tmp + "/pool/filer")
+        n1.d.pvesm("add", "dir", "filer", "--path", path, "--shared", "1", "--create-base-path", "0")
+        for vmid, n in (100, n1), (101, n2):
+            os.makedirs(folder := f"{self.shared}/nodes/{n.name}/qemu-server", exist_ok=True)
+            replace(f"{folder}/{vmid}.conf", f"virtio0: {n1.d.alloc('filer', vmid)}\n")
+        os.rename(path, path + ".gone")
+        for n in nodes:
+            n.d.settled("filer", "inactive")
+        told = n1.d.pvesm("doctor", "--all", "--human", check=False).out
+        self.assertRegex(told, r"error INACTIVE filer on n1, n2, n3: .*\n  Affects: 100, 101\n")
+        self.assertEqual(told.count(" filer on "), 1, told)
+
     def test_the_doctor_reports_alarms_of_other_nodes(self):
         own = self.enterContext(tmpfs(self.tmp + "/own", "10M"))
         n1, n2, _ = self.start()

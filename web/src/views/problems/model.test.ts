@@ -73,6 +73,31 @@ test('a lost node is one row that names its guests', () => {
   ]);
 });
 
+test('a node whose storaged hangs is one row', () => {
+  const known = listTroubles([], [problem('HA_NODE_SILENT', { member: 'n3', alarm: 'ha' })], [alarm('ha')]);
+  const findings = [
+    problem('NODE_UNREACHABLE', { node: 'n3' }),
+    problem('IDENTITY_DIFFERS', { node: 'n3', object: 'ibm' }),
+    problem('IDENTITY_DIFFERS', { node: 'n2', object: 'filer' }),
+  ];
+  expect(foldLostNodes([...known, ...troublesOfDoctor(findings, known)])).toMatchObject([
+    { title: 'n3: NODE_UNREACHABLE', alarms: [{ id: 'ha' }] },
+    { title: 'filer: IDENTITY_DIFFERS' },
+  ]);
+});
+
+test('a hung cluster directory stands for the checks that need it', () => {
+  const findings = ['CLUSTER_DIRECTORY_READ_ONLY', 'CHECK_FAILED'].map((code) =>
+    problem(code, { node: 'n3' }),
+  );
+  expect(troublesOfDoctor(findings, [])).toMatchObject([{ title: 'n3: CLUSTER_DIRECTORY_READ_ONLY' }]);
+});
+
+test('a command keeps its spelling at the start of advice', () => {
+  const finding = problem('CONFIG', { action: 'pvesm config check lists all problems' });
+  expect(troublesOfDoctor([finding], [])[0]?.detail).toMatch(/^pvesm /);
+});
+
 test('trouble that no node reports is listed, too', () => {
   expect(listTroubles(ibm({ identity: 'differs' }), [], [alarm('old')]).map(({ key }) => key)).toEqual([
     'ibm',

@@ -39,7 +39,8 @@ export const few = (names: string[]) =>
   names.length > 5 ? `${names.slice(0, 5).join(', ')} (+${names.length - 5})` : list(names);
 export const sentences = (...parts: (string | false | undefined)[]) =>
   parts.flatMap((part) => (part ? part.replace(/(?<![.。])$/, '.') : [])).join(' ');
-const capitalized = (text: string) => text.replace(/^\p{Ll}(?=\p{L}*[ ,])/u, (first) => first.toUpperCase());
+const capitalized = (text: string) =>
+  text.replace(/^(?!pvesm|storaged|storagectl|libvirt)\p{Ll}(?=\p{L}*[ ,])/u, (first) => first.toUpperCase());
 const grouped = (problems: Problem[], keyOf: (problem: Problem) => unknown[]) =>
   [...groupBy(problems.filter(isProblem), (problem) => keyOf(problem).join('/'))] as [string, Reports][];
 const nodesOf = (reports: { node?: string }[]) => few(unique(reports.flatMap(({ node }) => node ?? [])));
@@ -260,10 +261,19 @@ const storageOf = ({ storage, check, code, object, summary, action }: Problem) =
 const isUnchecked = ({ code, object }: Problem) =>
   !!object && ['CHECK_FAILED', 'HEALTH_UNKNOWN'].includes(code);
 
+/** The check has failed because its node, or that node's cluster directory, does not answer. */
+function isExplained({ code, node, object }: Problem, findings: Problem[]): boolean {
+  const has = (cause: string) => findings.some((one) => one.code === cause && one.node === node);
+  if (code === 'IDENTITY_DIFFERS') return has('NODE_UNREACHABLE');
+  return code === 'CHECK_FAILED' && !object && has('CLUSTER_DIRECTORY_READ_ONLY');
+}
+
 /** What only the doctor finds. */
 export const troublesOfDoctor = (findings: Problem[], known: Trouble[]): Trouble[] =>
   grouped(
-    findings.filter((finding) => isProblem(finding) && !isRepeated(finding, known)),
+    findings.filter(
+      (finding) => isProblem(finding) && !isRepeated(finding, known) && !isExplained(finding, findings),
+    ),
     (finding) => ['doctor', finding.code, finding.object, isUnchecked(finding) || finding.summary],
   ).map((group) => {
     const trouble = troubleOf(group);
