@@ -30,6 +30,7 @@
 #include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/config/traits.h"
+#include "core/doctor/affects.h"
 #include "core/doctor/problem-checks.h"
 #include "core/guest/checkpoints.h"
 #include "core/guest/export.h"
@@ -631,7 +632,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (r >= 0)
                 r = streams_new(&c->streams, c);
         if (r >= 0)
-                r = monitor_open(c, o->worker_path, problem_checks);
+                r = monitor_open(c, o->worker_path, problem_checks, job_affects_tell);
         if (r >= 0)
                 r = fencing_open(c);
         if (r < 0)

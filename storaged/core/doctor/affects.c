@@ -15,6 +15,8 @@
 #include "core/ha/failover/problems.h"
 #include "wire/json-rows.h"
 
+#define NAMES_TOLD 10
+
 static const char *storage_in_trouble(const Core *c, json_object *row)
 {
         const char *check = json_get_string(row, "check"), *object = json_get_string(row, "object");
@@ -72,6 +74,27 @@ static json_object *list_fates(Job *j, const char *lost)
                     add_fate(affects, g, FATE_STRANDED) < 0)
                         return NULL;
         return TAKE(affects);
+}
+
+static void tell_fate(StrBuf *text, json_object *affects, const char *fate, const char *label)
+{
+        size_t n = 0;
+
+        JSON_EACH (guest, affects)
+                if (str_eq(json_get_string(guest, "fate"), fate) && n++ < NAMES_TOLD)
+                        strbuf_addf(text, "%s%s", n == 1 ? label : ", ",
+                                    json_get_string(guest, "name") ?: json_object_get_string(json_get(guest, "vmid")));
+        if (n > NAMES_TOLD)
+                strbuf_addf(text, " and %zu more", n - NAMES_TOLD);
+}
+
+void job_affects_tell(Job *j, const char *lost, StrBuf *text)
+{
+        AUTO_JSON *affects = list_fates(j, lost);
+
+        tell_fate(text, affects, "stranded", "; not restarted: ");
+        tell_fate(text, affects, "waiting", "; waiting for a restart: ");
+        tell_fate(text, affects, "restarted", "; restarted: ");
 }
 
 /* Each node reports the same offline ones. Without quorum, this node is the one that is away, and its records are old.

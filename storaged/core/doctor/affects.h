@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Which guests a problem concerns. */
+#include "base/str.h"
 #include "core/core.h"
 
 /*
@@ -8,3 +9,5 @@
  * to each row that reports trouble of a storage, and replies with it.
  */
 void affects_add(Core *c, json_object *answer, reply_fn fn, void *userdata);
+/* Appends what became of the guests of an offline node, if that is known. It names all guests, whoever asks. */
+void job_affects_tell(Job *j, const char *lost, StrBuf *text);

@@ -84,17 +84,22 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
         return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
 }
 
-/* "text" is the member that chat services show. */
-static json_object *message_new(const Core *c, const char *event, json_object *alarm)
+/* "text" is the member that chat services show. Only it names guests: the alarm's readers may have no right to them. */
+static json_object *message_new(Job *j, const char *event, json_object *alarm)
 {
-        const char *cluster = membership_get_name(c->members), *severity = json_get_string(alarm, "severity");
+        const Core *c = job_get_core(j);
+        const char *cluster, *severity = json_get_string(alarm, "severity");
         bool is_call = str_eq(event, "raised") || str_eq(event, "repeated");
         AUTO(freep) char *text = NULL;
+        AUTO(strbuf_deinit) StrBuf guests = STRBUF_INIT;
         AUTO_JSON *o = NULL;
 
+        if (is_call && str_eq(json_get_string(alarm, "code"), "node-offline"))
+                c->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
+        cluster = membership_get_name(c->members);
         if (json_object_deep_copy(alarm, &o, NULL) < 0 ||
-            str_printf(&text, "[%s] %s: %s", cluster ? cluster : c->node, is_call ? severity : event,
-                       json_get_string(alarm, "summary")) < 0 ||
+            str_printf(&text, "[%s] %s: %s%s", cluster ? cluster : c->node, is_call ? severity : event,
+                       json_get_string(alarm, "summary"), guests.data ?: "") < 0 ||
             json_add_string(o, "event", event) < 0 || json_add_string(o, "text", text) < 0 ||
             json_add_string(o, "cluster", cluster) < 0 || json_add_string(o, "sender", c->node) < 0 ||
             json_add_int(o, "time", time(NULL)) < 0 ||
@@ -103,10 +108,11 @@ static json_object *message_new(const Core *c, const char *event, json_object *a
         return TAKE(o);
 }
 
-static Sending *sending_new(Core *c, json_object *target, const char *event, json_object *alarm)
+static Sending *sending_new(Job *j, json_object *target, const char *event, json_object *alarm)
 {
+        const Core *c = job_get_core(j);
         AUTO(sending_freep) Sending *s = calloc(1, sizeof(*s));
-        AUTO_JSON *message = message_new(c, event, alarm);
+        AUTO_JSON *message = message_new(j, event, alarm);
         const char *script = json_get_string(target, "path"), *text = message ? json_text(message) : NULL;
         AUTO(strbuf_deinit) StrBuf renamed = STRBUF_INIT;
 
@@ -154,8 +160,7 @@ static void note_result(Delivery *d, const char *name, int result)
 
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
 {
-        Core *c = job_get_core(j);
-        AUTO(sending_freep) Sending *s = sending_new(c, target, event, alarm);
+        AUTO(sending_freep) Sending *s = sending_new(j, target, event, alarm);
         AUTO(freep) char *name = strdup(json_get_string(target, "name")), *step = NULL;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;

@@ -40,7 +40,7 @@ static Monitor *monitor_new(void)
         return &all->monitor;
 }
 
-int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests)
 {
         Monitor *m = monitor_new();
         int r;
@@ -50,6 +50,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks)
         m->core = c;
         m->start_usec = now_usec();
         m->checks = checks;
+        m->tell_guests = tell_guests;
         c->monitor = m;
         storage_table_set_facts(c->storages, &storage_facts);
         r = delivery_init(m->delivery, worker_path);

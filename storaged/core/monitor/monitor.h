@@ -14,7 +14,7 @@
 #include "core/monitor/storage-watch.h"
 
 /* Sets Core.monitor. storaged-notify is expected beside the worker. */
-int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks);
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests);
 /* After the jobs and the links to other nodes have ended; before tasks and locks are freed. */
 void monitor_close(Core *c);
 

@@ -7,12 +7,16 @@
 #include "core/monitor/notify-config.h"
 #include "core/problem/problem.h"
 
+/* Appends what became of the guests of an offline node. */
+typedef void (*tell_guests_fn)(Job *j, const char *lost, StrBuf *text);
+
 typedef struct Monitor {
         Core *core;
         uint64_t start_usec; /* CLOCK_MONOTONIC */
         NotifyConfig config;
         bool is_config_known;
         const ProblemCheck *checks;
+        tell_guests_fn tell_guests;
 
         /* None of them is NULL. */
         struct StorageWatch *storages; /* storage-watch.h */
