@@ -62,6 +62,13 @@ static void show_members(json_object *data)
 
 /* --- storages of all nodes */
 
+/* The last answer of a silent node may be hours old. */
+static const char *cell_storage_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        return output_is_for_people() && json_get(row, "node_reason") ? "unknown"
+                                                                      : output_scalar(json_get(row, "state"), buf);
+}
+
 static const char *cell_age(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         json_object *age = json_get(row, "age");
@@ -111,7 +118,7 @@ static void show_storages(json_object *data)
                 { .title = "Storage", .key = "storage", .fits_title = true },
                 { .title = "Type", .key = "type", .fits_title = true },
                 { .title = "Node", .key = "node", .fits_title = true },
-                { .title = "State", .key = "state", .fits_title = true },
+                { .title = "State", .cell = cell_storage_state, .fits_title = true },
                 { .title = "Age", .cell = cell_age, .is_right = true, .fits_title = true },
                 { .title = "Identity", .cell = cell_identity, .fits_title = true },
                 { .title = "Reason", .cell = cell_reason },

@@ -109,6 +109,7 @@ test('Friday: a node is lost', async ({ page }) => {
   await checkThemes(page, 'lost-node');
   await press(link(page, 'Guests'));
   await see(problems(page), 'The guests of n3 are not in this list');
+  await see(page, /running; no answer from n3/);
   await button(page, 'Start on another node').waitFor();
   await checkThemes(page, 'stranded');
   await add(page, 'Start on another node', { 'Target node': 'n1' });

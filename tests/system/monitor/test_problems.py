@@ -226,6 +226,14 @@ class Cluster(ClusterTest):
             wait_until(lambda n=n: "pool" in [r["storage"] for r in n.d.get("/storage")], f"{n.name} sees the storage")
         return nodes
 
+    def test_the_last_answer_of_a_silent_node_is_not_its_state(self):
+        n1, _, n3 = self.start()
+        wait_until(lambda: re.search("pool +dir +n3 +active", n1.d.pvesm("cluster", "status").out), "n3 has answered")
+        n3.d.kill()
+        on_terminal = "script", "-qc", f"stty cols 200; {n1.d.build}/pvesm cluster status", "/dev/null"
+        wait_until(lambda: re.search("pool +dir +n3 +unknown", run(*on_terminal, env=n1.d.env).out), "it is unknown")
+        self.assertRegex(n1.d.pvesm("cluster", "status").out, "pool +dir +n3 +active", "scripts get what they always got")
+
     def test_a_dead_holder(self):
         n1, n2, n3 = self.start()
         volid = n1.d.alloc("pool", 100)

@@ -2,6 +2,7 @@ import { Link } from 'wouter';
 import { ApiError, path, request, useApi, useCluster, useObstacle } from '../../api';
 import { session } from '../../api/session';
 import type { Definition, Schema } from '../../api/types';
+import { list } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import type { Action } from '../../parts/actions';
@@ -203,7 +204,8 @@ function useStranded(online: string[], enabled: boolean): Issue[] {
 }
 
 export function GuestsPage() {
-  const { guests, missing } = useGuests();
+  const { guests, missing, pending } = useGuests();
+  const uncounted = list([...missing, ...pending].map(({ name }) => name));
   const online = useCluster()
     .nodes.filter(({ online }) => online)
     .map(({ name }) => name);
@@ -220,7 +222,11 @@ export function GuestsPage() {
     <>
       <Head title={m('guests')} actions={actions.length > 0 && <ActionButtons of={actions} isMinor />}>
         {!!guests?.length &&
-          t('summary', { n: guests.filter(({ running }) => running).length, all: guests.length })}
+          t(uncounted ? 'partialSummary' : 'summary', {
+            nodes: uncounted,
+            n: guests.filter(({ running }) => running).length,
+            all: guests.length,
+          })}
       </Head>
       <PageSection>
         <Issues

@@ -25,6 +25,8 @@ export function useGuests() {
   const isLoading = guests.length === 0 && (nodes.length === 0 || answers.some(({ isPending }) => isPending));
   return {
     guests: isLoading ? undefined : guests,
+    /** A hung libvirtd delays the answer by minutes. */
+    pending: online.filter((_, index) => answers[index]?.isPending),
     /** The nodes whose guests are not among them. */
     missing: nodes
       .map((node) => ({ ...node, error: answers[online.indexOf(node)]?.error }))

@@ -2,6 +2,12 @@ import { catalogue } from '../../i18n';
 
 export const t = catalogue({
   summary: ['{n} of {all} running', '{n} von {all} laufen', '{n}/{all} 运行中', 'працює {n} з {all}'],
+  partialSummary: [
+    '{n} of {all} running; no answer from {nodes}',
+    '{n} von {all} laufen; keine Antwort von {nodes}',
+    '{n}/{all} 运行中；{nodes} 未响应',
+    'працює {n} з {all}; немає відповіді від {nodes}',
+  ],
   start: ['Start', 'Starten', '启动', 'Запустити'],
   startHelp: [
     '{name} starts on {node}.',

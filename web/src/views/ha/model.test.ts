@@ -24,6 +24,11 @@ test('a good plan does not hide present trouble', () => {
   expect(lead([web])[0]).toBe('pending');
 });
 
+test('disarmed HA pauses no guest without quorum', () => {
+  expect(lead([{ ...web, quorate: 0 }])[1]).toContain('paused');
+  expect(lead([{ ...web, quorate: 0, 'armed-state': 'disarmed' }])[1]).toContain('disarmed');
+});
+
 test('a reason keeps its subject', () => {
   const reason = (reason_code: string, reason: string) => reasonOf({ ...web, reason_code, reason });
   expect(reason('storage', "storage 'san' is not active where it could run")).toMatch(/^Storage san /);

@@ -31,8 +31,9 @@ export function lead(rows: Status[], outlook?: Outlook): [State, string] {
   const names = (some: Status[]) => list(some.map(({ sid = '' }) => sid));
   const failing = resources.filter(isFailingOver);
   const troubled = resources.filter((one) => ['failed', 'warning'].includes(stateOf(one)));
-  if (rows.some(({ quorate }) => quorate === 0)) return ['failed', t('noQuorum')];
-  if (rows.some((row) => row['armed-state'] === 'disarmed')) return ['warning', t('disarmed')];
+  const isDisarmed = rows.some((row) => row['armed-state'] === 'disarmed');
+  if (rows.some(({ quorate }) => quorate === 0)) return ['failed', t(isDisarmed ? 'disarmed' : 'noQuorum')];
+  if (isDisarmed) return ['warning', t('disarmed')];
   if (resources.length === 0) return ['off', t('none')];
   if (failing.length > 0) return ['failed', t('failover', { names: names(failing) })];
   if (troubled.length > 0) return ['warning', t('troubled', { names: names(troubled) })];
