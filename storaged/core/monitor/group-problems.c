@@ -28,7 +28,7 @@ static int add_open_twice(Job *j, const char *storage, const char *lv, const cha
         struct storaged_volname name;
         json_object *row;
 
-        if (volname_parse(STORAGED_NAMING_LVM, lv, &name, NULL) < 0)
+        if (volname_parse_leased(STORAGED_NAMING_LVM, lv, &name, NULL) < 0)
                 return 0;
         if (str_printf(&volid, "%s:%s", storage, lv) < 0)
                 return -ENOMEM;

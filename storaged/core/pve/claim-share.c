@@ -25,7 +25,8 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
         (void) ret;
         if (r >= 0 && volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
                 return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
-        if (r >= 0)
+        /* No plugin examines a disk that was named by hand. */
+        if (r >= 0 && !volume_is_lease_only(c->core, c->volid))
                 r = claim_run(j, c, NULL, VOLUME_STAT, NULL, err);
         return r < 0 ? r : claim_run_step(j, c, NULL, "share", err);
 }

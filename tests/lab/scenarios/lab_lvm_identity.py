@@ -89,6 +89,16 @@ class Identity(LvmWords, LabCase):
         self.doCleanups()
         wait_until(lambda: not self.state(1)[1], "the storage is well again, unasked", 60, 0.5)
         self.must(2, f"pvesm deactivate {USED}", timeout=120)
+        self.must(1, "lvcreate -qy -L 4M -n web01 ibm", timeout=120)
+        for n in NODES:
+            self.hold_open(n, "ibm:web01")
+        row, = self.findings(1, "VOLUME_OPEN_TWICE")
+        self.assertIn("`pvesm shared-volume add ibm:web01`", row["action"])
+        self.must(1, "pvesm shared-volume add ibm:web01", timeout=120)
+        self.assertEqual(self.findings(1, "VOLUME_OPEN_TWICE"), [])
+        self.doCleanups()
+        self.must(2, "lvchange -an ibm/web01")
+        self.must(1, "pvesm shared-volume remove ibm:web01 && lvremove -qy ibm/web01", timeout=120)
         self.must(1, "vgchange -an ibm")
 
         pid = self.hold_open(2, IDLE)  # after the storage was added, so it has no lease
