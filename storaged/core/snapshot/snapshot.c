@@ -119,7 +119,9 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
         if (is_new && c->found->is_running && !n->is_attached)
                 return "is attached only at the next start: plug it in, or stop the guest";
         if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
-                return "can't have a snapshot while the guest runs: stop the guest, or move the disk";
+                return str_eq(n->format, "raw")
+                               ? "is raw, which has no snapshots on its storage: move the disk"
+                               : "can't have a snapshot while the guest runs: stop the guest, or move the disk";
         if (is_new && c->needs.n > 0 && is_live(j, n) != is_live(j, c->needs.items[0]))
                 return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
                        "storage";

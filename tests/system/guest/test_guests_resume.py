@@ -160,6 +160,11 @@ class Resume(DaemonTest):
         inbox.expect(alarm, "ended", self.d)
         self.assertEqual(paused("problems") + paused("doctor"), [])
 
+    def test_nobody_is_told_to_stop_a_guest_for_the_snapshot_of_a_raw_file(self):
+        self.d.add_dir("one")
+        self.guest("web", "one")
+        self.cli_refused(self.d.pvesm("guest", "snapshot", "add", "web", "monday", check=False), text="is raw")
+
     def test_the_policy_keeps_what_is_not_given(self):
         self.d.pvesm("guest", "policy", "--order", "a,b", "--skip", "c", "--delay", "3")
         self.d.pvesm("guest", "policy", "--skip", "")
