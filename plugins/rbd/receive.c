@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/shell.h"
 #include "rbd/import.h"
 #include "rbd/watchers.h"
 
@@ -287,6 +288,7 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
         const struct storaged_host *host = s->cluster.host;
         AUTO(image_closep) rbd_image_t look = NULL;
         AUTO(image_closep) rbd_image_t image = NULL;
+        AUTO(freep) char *word = NULL, *snapshot = NULL;
         char name[256] = "";
         size_t n = sizeof(name);
         int r = rbd_open_by_id_read_only(s->io, note->id, &look, NULL);
@@ -297,19 +299,22 @@ static int settle(RbdStore *s, const Note *note, STORAGED_ERR)
                 r = rbd_get_name(look, name, &n);
         if (r < 0)
                 return image_fail(s, r, "open", note->id, err);
+        word = shell_quote(name);
+        snapshot = shell_quote(str_skip(note->base, ROLLBACK_PREFIX) ?: note->base);
+        if (!word || !snapshot)
+                return error_set(err, -ENOMEM, "out of memory");
         if (str_skip(note->base, ROLLBACK_PREFIX))
                 return error_set(err, -EUCLEAN,
                                  "storage '%s': the rollback of '%s' has not finished, so its data is a mix of two "
                                  "states; run `pvesm snapshot rollback %s:%s %s`",
-                                 s->cluster.storage, name, s->cluster.storage, name,
-                                 note->base + strlen(ROLLBACK_PREFIX));
+                                 s->cluster.storage, name, s->cluster.storage, word, snapshot);
         r = image_check_unused(s, look, name, "undo an interrupted import into", err);
         if (r >= 0 && !watchers_is_locker(look, note->client))
                 return error_set(err, -EUCLEAN,
                                  "storage '%s': an import into '%s' was interrupted, and another client may have "
                                  "written since: discard both with `pvesm snapshot rollback %s:%s %s`, or keep the "
                                  "data with `rados -p %s%s%s rmomapkey %s %s`",
-                                 s->cluster.storage, name, s->cluster.storage, name, note->base, s->pool,
+                                 s->cluster.storage, name, s->cluster.storage, word, snapshot, s->pool,
                                  s->namespace ? " -N " : "", s->namespace ?: "", NOTES, note->id);
         if (r >= 0)
                 r = image_open(s, name, NULL, IMAGE_WRITE, &image, err);

@@ -26,6 +26,7 @@
 #include "core/pve/claim.h"
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
+#include "wire/command-name.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -359,7 +360,7 @@ static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct stor
                 return r;
         why = *err;
         return error_set(err, r, "%.600s. If it is only the base of clones, run `pvesm shared-volume add %s` there",
-                         why.text, v->volid);
+                         why.text, command_name_argument(v->volid, "VOLUME"));
 }
 
 /* A refused start leaves nothing active. */

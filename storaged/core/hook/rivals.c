@@ -15,6 +15,7 @@
 #include "core/nodes/running.h"
 #include "core/volume/held.h"
 #include "core/volume/state.h"
+#include "wire/command-name.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
@@ -243,7 +244,7 @@ static int judge_rival(const Start *s, const Need *ours, const Guest *other, con
                 return error_set(err, -EBUSY,
                                  "guest %s on node '%s' is writing to volume '%s', and does not share it. If both "
                                  "guests coordinate their writes, run `pvesm shared-volume add %s`",
-                                 other->id, other->node, ours->volid, ours->volid);
+                                 other->id, other->node, ours->volid, command_name_argument(ours->volid, "VOLUME"));
         return 0;
 }
 

@@ -12,6 +12,7 @@
 #include "core/move/file.h"
 #include "core/move/old-file.h"
 #include "core/storage/storage.h"
+#include "wire/command-name.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -190,7 +191,7 @@ int job_local_disks_compare(Job *j, const Migration *m, struct storaged_error *e
                         return error_set(err, -EXDEV,
                                          "the medium %s is missing or different there: copy it, or run `virsh "
                                          "change-media %s %s --eject`",
-                                         d->path, m->name, d->slot);
+                                         d->path, command_name_argument(m->name, "GUEST"), d->slot);
         }
         return 0;
 }

@@ -23,6 +23,7 @@
 #include "core/ha/store/survivor.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "wire/command-name.h"
 #include "wire/json-build.h"
 
 #define CONFIRMATION_LIFE_USEC (30 * USEC_PER_SEC)
@@ -120,7 +121,7 @@ static int check_holder(const Takeover *t, const Holder *h, const StrList *named
                 return error_set_param(err, -EINVAL, "dead-node",
                                        "node '%s' may be running with a quorum of its own: run `pvesm fence %s`, or "
                                        "power it off and run `pvesm activate %s --force --dead-node %s`",
-                                       h->node, h->node, v->volid, h->node);
+                                       h->node, h->node, command_name_argument(v->volid, "VOLUME"), h->node);
         if (r == 0)
                 return error_set_param(err, -EINVAL, "dead-node",
                                        "--force needs --dead-node: volume '%s' is held by node '%s', and there "
