@@ -352,7 +352,7 @@ bool membership_needs_all(const Membership *m)
         VEC_EACH (n, &m->list.nodes)
                 all += n->votes;
         VEC_EACH (n, &m->list.nodes)
-                if (all - n->votes > all / 2)
+                if ((n->votes > 0 || n->is_local) && all - n->votes > all / 2)
                         return false;
         return m->has_list && m->list.nodes.n > 1 && !membership_get_split_option(m);
 }

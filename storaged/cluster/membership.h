@@ -54,7 +54,7 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err);
 bool membership_is_majority(const Membership *m);
 /* The votes that this takes. */
 uint64_t membership_get_majority(const Membership *m);
-/* Whether it is known that the loss of any member ends the quorum, as with two nodes and no quorum device. */
+/* Whether it is known that the quorum needs this node and all others that vote, as with two votes. */
 bool membership_needs_all(const Membership *m);
 /* Whether an administrator has confirmed that it is off. Then a majority does without it, until it is online again. */
 void membership_set_confirmed_off(Membership *m, const char *name, bool is_off);

@@ -31,7 +31,8 @@ static void check_fencing(Doctor *d, const char *id)
         if (!unleased_can_be_active(d->core, config_find(d->core->config, id)) ||
             job_roster_load(d->job, &roster, &ignored) < 0)
                 return;
-        if (roster.is_cluster && roster.nodes.n > 1 && !roster.options.is_automatic && !roster.options.follows_pve_ha)
+        if (roster.is_cluster && roster.nodes.n > 1 &&
+            (!roster.options.is_automatic || membership_needs_all(d->core->members)) && !roster.options.follows_pve_ha)
                 doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &roster),
                            "if a node is lost while it changes the volume group, no thin disk can grow until you "
                            "fence that node");

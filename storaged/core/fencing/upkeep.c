@@ -500,7 +500,9 @@ static bool is_in_charge(const Core *c, const Roster *roster)
         for (size_t i = 0; membership_is_majority(c->members) && i < roster->nodes.n; i++) {
                 const char *node = roster->nodes.items[i];
 
-                if (roster_is_online(c, node) && roster_has_watchdog(roster, node) && !fenced_has(roster->fenced, node))
+                if (roster_is_online(c, node) &&
+                    (roster_has_watchdog(roster, node) || membership_needs_all(c->members)) &&
+                    !fenced_has(roster->fenced, node))
                         return str_eq(node, c->node);
         }
         return false;

@@ -353,6 +353,16 @@ class Outages(Case):
     def wait_standby(self, *nodes):
         self.wait(lambda: all(self.node_record(n).get("standby") and n.watchdog.read_bytes().endswith(b"V") for n in nodes), "they are disarmed")
 
+    def test_the_watchdog_follows_the_third_vote(self):
+        self.add_guests(web=self.n1)
+        plain = {n: Path(n.conf).read_text() for n in self.nodes}
+        for votes in 0, 1:
+            for n, text in plain.items():
+                Path(n.conf).write_text(text.replace("nodeid: 3", f"nodeid: 3\n quorum_votes: {votes}"))
+            run(*self.n1.in_network(), "corosync-cfgtool", "-R")
+            self.wait(lambda votes=votes: self.n1.watchdog.read_bytes().endswith(b"V") == (votes == 0), f"n1 follows n3's {votes} votes")
+        self.wait_runs("web", self.n1)
+
     def test_a_lost_node_without_ha_guests_is_left_alone_and_keeps_its_volumes(self):
         self.add_guests(web=self.n1)
         volume = self.n3.d.alloc("shared", 200, size="1M")

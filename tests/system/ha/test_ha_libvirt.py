@@ -1211,5 +1211,29 @@ class Libvirt(LibvirtCase):
         self.wait(is_reported, "n1 has reported that it runs")
 
 
+class TwoVotes(LibvirtCase):
+    n_nodes = 2
+
+    def test_a_copy_that_was_made_long_after_a_split_holds_the_guest_back(self):
+        n1, n2, copy = self.n1, self.n2, self.images / "new.raw"
+        self.guests["web"] = self.disk
+        n1.d.pvesm("ha", "add", "vm:web")
+        self.wait_runs("web", n1)
+        beats = set()
+        self.wait(lambda: beats.update(row["timestamp"] for row in n2.d.get("/cluster/ha/status/current") if row["id"] == "lrm:n1")
+                  or len(beats) > 2, "n2 knows that n1 is publishing")
+        n1.wait_unlocked()
+        n1.stop_network()
+        end = time.monotonic() + self.watchdog_s + 5
+        self.wait(lambda: time.monotonic() > end, "a watchdog would have expired")
+        n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait", "--pivot")
+        counts(str(copy))
+        n1.lose_power()
+        run(*n2.in_network(), "corosync-quorumtool", "-e", "1", check=False)
+        self.wait(lambda: n2.d.pvesm("ha", "confirm-off", "n1", check=False).rc == 0, "n1 is confirmed as off")
+        self.wait(lambda: "last writes" in n2.d.pvesm("ha", "status").out or n2.runs("web"), "HA has decided")
+        self.assertIn(f"{copy} may have its last writes", n2.d.pvesm("ha", "status").out)
+
+
 if __name__ == "__main__":
     main(namespace=True)

@@ -486,7 +486,8 @@ static bool is_vote_needed(Job *j, uint64_t waited_usec)
                 staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
                 if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE && s.nodes[i].watchdog_s > 0)
                         is_any_at_risk |= waited_usec < LINGER_MAX_USEC;
-                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0)
+                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0 ||
+                         (s.mode == HA_ARMED && membership_needs_all(members))) /* it may be starting our guests */
                         is_any_at_risk |= waited_usec < LINGER_USEC;
         }
         return is_any_at_risk && staying < membership_get_majority(members);

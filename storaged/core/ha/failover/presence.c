@@ -79,6 +79,9 @@ void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_publis
 
         *ret_published_s = json_get_uint(times, "published", 0);
         *ret_member_s = json_get_uint(times, "member", 0);
+        /* Its last sign of life may be read only when the quorum is back. */
+        if (*ret_member_s > 0 && *ret_published_s > *ret_member_s)
+                *ret_published_s = *ret_member_s;
 }
 
 const char *ha_presence_get_manager(const Core *c)

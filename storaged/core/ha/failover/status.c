@@ -41,7 +41,9 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
         const char *manager = get_node_name(v, v->manager);
         const char *mode = v->store.mode == HA_DISARMED_FREEZE ? "freeze" : "ignore";
         bool has_watchdog = v->store.self != HA_NONE && ha_node_is_guarded(&v->store.nodes[v->store.self]);
-        const char *armed = is_disarmed ? "disarmed" : manager || has_watchdog ? "armed" : "standby";
+        const char *armed = is_disarmed                                                      ? "disarmed"
+                            : (manager && !membership_needs_all(c->members)) || has_watchdog ? "armed"
+                                                                                             : "standby";
         char text[TEXT_SIZE], time[32];
 
         (void) snprintf(text, sizeof(text), "No quorum on node '%s'!", c->node);

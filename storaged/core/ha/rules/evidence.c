@@ -307,12 +307,14 @@ static void take_proofs(const Case *k)
 static void note_loss(const Case *k)
 {
         const HaNodeFacts *f = &k->round->c->node_facts[k->record->owner];
+        const HaNodeRecord *n = &k->round->d->nodes[k->record->owner];
+        const bool may_have_run_on = n->state == HA_NODE_DOWN && !ha_node_is_guarded(n);
         HaRecord *r = k->record;
 
         if (r->lost_s > 0)
                 return;
-        r->published_s = k->round->d->nodes[r->owner].proof == HA_PROOF_REBOOT ? 0 : f->published_s;
-        r->lost_s = f->member_s ?: k->round->c->wall_usec / USEC_PER_SEC;
+        r->published_s = n->proof == HA_PROOF_REBOOT ? 0 : f->published_s;
+        r->lost_s = f->member_s > 0 && !may_have_run_on ? f->member_s : k->round->c->wall_usec / USEC_PER_SEC;
 }
 
 static void take_owner_down(const Case *k)
