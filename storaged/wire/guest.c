@@ -87,6 +87,7 @@ static const JsonField guest_fields[] = {
         JSON_UINT(Guest, vmid, "vmid", JSON_LENIENT),
         JSON_UINT(Guest, pid, "pid", JSON_LENIENT),
         JSON_BOOL(Guest, is_running, "running", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(Guest, has_hook, "hook", JSON_LENIENT),
         JSON_BOOL(Guest, has_old_machine, "old-machine", JSON_LENIENT),
         JSON_BOOL(Guest, has_old_snapshot, "old-snapshot", JSON_LENIENT),
         JSON_UINT(Guest, order, "order", JSON_LENIENT, JSON_IF(Guest, has_order)),

@@ -85,6 +85,7 @@ typedef struct Guest {
         bool is_running;    /* also while it is paused */
         bool is_unasked;    /* only its configuration was read, so it may be running */
         bool is_persistent; /* libvirt has its definition */
+        bool has_hook;      /* libvirt on its node is known to have ours */
         char *state;        /* QEMU's run state */
         uint64_t pid;
         char *started, *qmp; /* identifies the process; its monitor's socket */

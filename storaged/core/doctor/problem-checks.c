@@ -6,6 +6,7 @@
 #include "core/fencing/power.h"
 #include "core/guest/libvirtd.h"
 #include "core/guest/resume.h"
+#include "core/guest/unsaved.h"
 #include "core/ha/failover/problems.h"
 #include "core/monitor/delivery.h"
 #include "core/monitor/problems.h"
@@ -24,6 +25,7 @@ const ProblemCheck problem_checks[] = {
         { "drains", problems_of_drains },
         { "paths", problems_of_luns },
         { "libvirt", problems_of_libvirtd },
+        { "definitions", problems_of_unsaved },
         { "paused guests", problems_of_paused_guests },
         { "notifications", problems_of_targets },
         { 0 },

@@ -31,7 +31,8 @@
 typedef struct Followed {
         char *name;
         pid_t pid;
-        FsSeen seen; /* its status file, when its leases were last right */
+        FsSeen seen;     /* its status file, when its leases were last right */
+        FsSeen compared; /* the same, when it was last compared with the definition */
         GuestVolumes volumes;
 } Followed;
 
@@ -201,14 +202,16 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         pid_t pid = 0;
         int r;
 
-        if (memcmp(&seen, &f->seen, sizeof(seen)) == 0)
+        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, err) >= 0)
+                f->compared = seen;
+        if (memcmp(&seen, &f->seen, sizeof(seen)) == 0 || !membership_is_quorate(job_get_core(j)->members))
                 return 0;
         r = domain_read_pid(job_get_core(j), f->name, &pid, err);
         if (pid != f->pid)
                 guest_volumes_deinit(&f->volumes);
         f->pid = pid;
         if (pid > 0)
-                r = job_unsaved_check(j, f->name, &f->volumes, err) ?: follow_guest(j, f, err);
+                r = follow_guest(j, f, err);
         if (r == 0)
                 f->seen = seen;
         return r;
@@ -270,7 +273,7 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!domain_has_hook(c) || !membership_is_quorate(c->members)) /* without the hook, no lease would end */
+        if (!domain_has_hook(c)) /* without the hook, no lease would end */
                 return 0;
         c->follower = c->follower ?: calloc(1, sizeof(Follower));
         r = c->follower ? update_guests(c) : -ENOMEM;

@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "core/config/traits.h"
-#include "core/guest/domain.h"
 #include "core/guest/places.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
@@ -69,6 +68,8 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
 
 /* --- activation at boot */
 
+#define AS_DISK "attach the volume as an ordinary disk"
+
 /* LVs that were named by hand keep their autoactivation. */
 static bool is_activated_on_demand(const Need *n, const char *storage)
 {
@@ -98,30 +99,39 @@ static int check_configured_paths(Job *j, const char *storage, struct storaged_e
                         if (r < 0 || n->volid || !path_is_device(n->path ?: "") || !need_is_current(n))
                                 continue;
                         r = job_guest_locate(j, n->path, &place, err);
-                        if (r >= 0 && is_activated_on_demand(&place, storage))
-                                r = refuse_boot(g, place.volid, GUEST_HAS_PATH, err);
+                        if (r >= 0 && is_activated_on_demand(&place, storage) && !guest_find_drive(g, place.volid))
+                                r = refuse_boot(g, place.volid, n->is_drive ? GUEST_HAS_PATH : AS_DISK, err);
                 }
         return r;
 }
 
 static int check_activator(Job *j, const Guest *g, const Need *n, struct storaged_error *err)
 {
+        const bool is_libvirt = g->owner == GUEST_LIBVIRT;
+        const bool is_scripted =
+                g->owner == GUEST_QEMU && g->is_running && (n->is_written || need_get_lease(g, n) == NEED_LEASE_TAKE);
         AUTO(freep) VolumeRecords *v = NULL;
 
-        if (g->owner == GUEST_LIBVIRT && !domain_has_hook(job_get_core(j)))
-                return refuse_boot(g, n->volid, "install storaged-libvirt on all nodes", err);
-        if (g->owner != GUEST_QEMU || !g->is_running || !(n->is_written || need_get_lease(g, n) == NEED_LEASE_TAKE))
+        if (is_libvirt && !g->has_hook)
+                return refuse_boot(g, n->volid, "its node must answer, and have storaged-libvirt 0.4.0 or later", err);
+        if (is_libvirt && n->is_cdrom)
+                return refuse_boot(g, n->volid, AS_DISK, err);
+        if (is_libvirt ? !n->is_shareable : !is_scripted)
                 return 0;
         if (job_read_records(j, n->volid, &v, err) < 0)
                 return err->code;
-        if (v->is_shared_disk || volume_was_asked_for(v))
+        if (v->is_shared_disk || (is_scripted && volume_was_asked_for(v)))
                 return 0;
-        return refuse_boot(g, n->volid, "run `pvesm activate` on its node, now and before each start", err);
+        return refuse_boot(g, n->volid,
+                           is_libvirt ? "run `pvesm shared-volume add` for that volume"
+                                      : "run `pvesm activate` on its node, now and before each start",
+                           err);
 }
 
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)
 {
-        const InventoryQuery query = { INVENTORY_VISIBLE, .storage = storage, .trusts_configs = true };
+        const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage,
+                                       .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
 

@@ -302,11 +302,11 @@ static int check_repair(Job *j, void *data, json_object **ret, struct storaged_e
 {
         const VolumeJob *request = data;
         const StorageConfig *s = config_find(request->core->config, request->storage);
-        AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code")), *repairs = NULL;
+        AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code"), "unchecked", "1"), *repairs = NULL;
         int r;
 
         (void) ret;
-        if (!s || !s->is_shared || !storage_get_volume_group(s) || json_get_bool(request->args, "dry_run", false))
+        if (!s || !s->is_shared || !storage_get_volume_group(s) || json_get(request->args, "unchecked"))
                 return 0;
         if (json_add_bool01(args, "dry_run", true) < 0)
                 return error_oom(err);

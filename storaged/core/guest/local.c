@@ -13,6 +13,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/configs.h"
 #include "core/guest/definitions.h"
+#include "core/guest/domain.h"
 #include "core/guest/host-disk.h"
 #include "core/guest/libvirtd.h"
 #include "core/guest/places.h"
@@ -124,7 +125,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
         AUTO(inventory_deinit) Inventory domains = { 0 };
         AUTO_JSON *args = NULL, *answer = NULL;
         char file[DEFINITION_PATH_SIZE] = "";
-        bool is_needed;
+        bool is_needed, has_hook;
         int r = 0;
 
         if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
@@ -145,9 +146,12 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
                         c->node, file);
         if (r >= 0)
                 r = inventory_add_json(&domains, answer);
-        INVENTORY_EACH (domain, &domains)
+        has_hook = domain_has_hook(c);
+        INVENTORY_EACH (domain, &domains) {
+                domain->has_hook = has_hook;
                 if (r >= 0)
                         r = add_domain(&l->found, domain, !l->query->volid);
+        }
         return r;
 }
 

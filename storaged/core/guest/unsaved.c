@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "core/guest/domain.h"
 #include "core/job/duty.h"
+#include "core/job/record.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
 
@@ -31,6 +32,48 @@ static int fill_reserve(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
+/* Its record has the time of the file: as "matched" if the guest has run on its images, or as "unsaved". */
+static bool is_noted(const Core *c, const char *name, const char *key)
+{
+        AUTO_JSON *record = NULL;
+
+        (void) record_load(&c->paths, RECORD_STORED_DEFINITION, name, &record, NULL);
+        return json_get_uint(record, key, 1) == domain_look(c, "etc", name).mtime_ns;
+}
+
+static void note(const Core *c, const char *name, const char *key, uint64_t mtime_ns)
+{
+        AUTO_JSON *record = json_object_new_object();
+
+        if (mtime_ns > 0 && !is_noted(c, name, key) && json_add_uint(record, key, mtime_ns) >= 0)
+                (void) record_store(&c->paths, RECORD_STORED_DEFINITION, name, record, FENCE_NONE, NULL);
+}
+
+/* A newer file that names an image which the guest never had was edited by hand, and must not be overwritten. */
+static bool may_lag(const Core *c, const char *name)
+{
+        const FsSeen seen = domain_look(c, "etc", name);
+        AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
+        bool is_same = true;
+
+        if (!stored || !status || domain_xml_read_disks(stored, &defined) < 0 ||
+            domain_xml_read_disks(status, &open) < 0)
+                return false;
+        VEC_EACH (now, &open.all) {
+                const DomainDisk *old = domain_disks_find(&defined, now->slot);
+
+                if (!old || str_eq(old->image, now->image))
+                        continue;
+                if (domain_xml_has_source(status, old->image) || domain_xml_has_source(stored, now->image))
+                        return true;
+                is_same = false;
+        }
+        if (is_same)
+                note(c, name, "matched", seen.mtime_ns);
+        return !is_same && (is_noted(c, name, "matched") || is_noted(c, name, "unsaved"));
+}
+
 static int save_if_outdated(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *stored = NULL, *reserve = NULL;
@@ -46,8 +89,10 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
         if (str_printf(&reserve, "%s" RESERVE, job_get_core(j)->paths.lib) < 0 || !(args = TEXTS("reserve", reserve)))
                 return error_oom(err);
         r = job_domain_call(j, "domain-save", name, args, NULL, err);
-        if (r < 0)
+        if (r < 0) {
+                note(job_get_core(j), name, "unsaved", domain_look(job_get_core(j), "etc", name).mtime_ns);
                 return r;
+        }
         log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
         return job_aside(j, fill_reserve, NULL, err);
 }
@@ -59,7 +104,9 @@ static int run(Job *j, void *name, struct storaged_error *err)
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        return domain_look(job_get_core(j), "run", name).mtime_ns == before.mtime_ns ? 0 : DUTY_E_AGAIN;
+        return may_lag(job_get_core(j), name) && domain_look(job_get_core(j), "run", name).mtime_ns != before.mtime_ns
+                       ? DUTY_E_AGAIN
+                       : 0;
 }
 
 static const Duty save_duty = {
@@ -71,43 +118,34 @@ static const Duty save_duty = {
         .failure = "the stored definition of guest %s may name an image that it has left",
 };
 
-static bool has_path(const GuestVolumes *volumes, const char *path)
-{
-        VEC_EACH (v, volumes)
-                if (str_eq(v->path, path))
-                        return true;
-        return false;
-}
-
-/* A file that names an image which the guest never had was edited by hand, and must not be overwritten. */
-static bool may_lag(const char *stored, const char *status, const GuestVolumes *before)
-{
-        AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
-
-        if (!stored || !status || domain_xml_read_disks(stored, &defined) < 0 ||
-            domain_xml_read_disks(status, &open) < 0)
-                return false;
-        VEC_EACH (now, &open.all) {
-                const DomainDisk *old = domain_disks_find(&defined, now->slot);
-
-                if (old && !str_eq(old->image, now->image) &&
-                    (has_path(before, old->image) || domain_xml_has_source(status, old->image) ||
-                     domain_xml_has_source(stored, now->image)))
-                        return true;
-        }
-        return false;
-}
-
-int job_unsaved_check(Job *j, const char *name, const GuestVolumes *before, struct storaged_error *err)
+int job_unsaved_check(Job *j, const char *name, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
         char *copy;
 
         if (duty_has(c, &save_duty, name))
                 return 0;
-        if (!may_lag(stored, status, before))
+        if (!may_lag(c, name))
                 return job_aside(j, fill_reserve, NULL, err);
         copy = strdup(name);
         return !copy || duty_add(c, &save_duty, name, copy) == -ENOMEM ? error_oom(err) : 0;
+}
+
+void problems_of_unsaved(Problems *list)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (list->use == PROBLEMS_EXAMINED)
+                (void) domain_list_names(list->core, "etc", &names, NULL);
+        VEC_EACH (name, &names)
+                if (duty_has(list->core, &save_duty, *name) && is_noted(list->core, *name, "unsaved")) {
+                        problem_add(
+                                list,
+                                &(Problem) {
+                                        "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = "libvirt",
+                                        .remedy =
+                                                "make room in /etc/libvirt before you restart libvirtd or this node" },
+                                "libvirt has not saved that a guest has switched images: it would boot old data");
+                        return;
+                }
 }

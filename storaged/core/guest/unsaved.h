@@ -4,7 +4,10 @@
  * On a full disk, libvirt completes a snapshot or a pivot, but fails to save the definition and never tries again.
  * After its next restart the guest would boot the image that it has left.
  */
-#include "core/guest/volumes.h"
+#include "core/job/job.h"
+#include "core/problem/problem.h"
 
-/* Has libvirt save a running guest's definition, in the background, if its file lags. `before`: what the guest had. */
-int job_unsaved_check(Job *j, const char *name, const GuestVolumes *before, struct storaged_error *err);
+/* Has libvirt save a running guest's definition, in the background, if its file lags. */
+int job_unsaved_check(Job *j, const char *name, struct storaged_error *err);
+/* Reports those that can't be saved. */
+void problems_of_unsaved(Problems *list);

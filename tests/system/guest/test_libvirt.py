@@ -17,6 +17,7 @@ from cluster import ClusterTest, cluster_is_possible
 from hangfs import LinkFs
 from harness import IS_ASAN, children_of, main, run, wait_until
 from libvirtd import Libvirtd, has_libvirt
+from lockd import Lockd
 
 DOMAIN = """<domain type='qemu'>
   <name>web</name>
@@ -376,6 +377,31 @@ class Libvirt(ClusterTest):
         self.virsh(n1, "destroy", "firewall")
         self.assertIn("can't be asked", self.virsh(n1, "create", self.variant(n1, "firewall", shared), check=False).err)
 
+    def test_autoactivation_stays_for_what_no_hook_would_activate(self):
+        os.mkdir(self.tmp + "/lvm")
+        lockd, lv, overlay = Lockd(self.tmp + "/lvm"), "/dev/boot/vm-100-disk-0", self.tmp + "/top.qcow2"
+        self.addCleanup(lockd.stop)
+        lockd.group("boot", locks="none")
+        lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-100-disk-0", "boot")
+        run("qemu-img", "create", "-u", "-f", "qcow2", "-b", lv, "-F", "raw", overlay, "4M")
+        for n in self.nodes:
+            n.d.stop()
+        pathlib.Path(self.shared, "storage.cfg").write_text("lvm: san\n\tvgname boot\n\tshared 1\n\tcontent images\n")
+        n1, n2 = self.start_all(env=lockd.env)
+        wait_until(lambda: n1.d.request("GET", "/nodes/n2/workers").status == 200, "n1 can ask n2")
+
+        def refusal(path, *changes):
+            self.virsh(n2, "define", self.variant(n2, "web", path, *changes))
+            return n1.d.pvesm("repair", "san", "--dry-run", check=False).err
+        hooks = [pathlib.Path(n.root, "etc/libvirt/hooks/qemu.d/storaged") for n in self.nodes]
+        hooks[1].unlink()
+        self.assertIn("have storaged-libvirt", refusal(lv))
+        self.assertIn("have storaged-libvirt", refusal(overlay, ("'raw'", "'qcow2'")))
+        hooks[0].rename(hooks[1])
+        self.assertIn("shared-volume add", refusal(lv, ("</disk>", "<shareable/></disk>")))
+        self.assertIn("ordinary disk", refusal(lv, ("device='disk'", "device='cdrom'"), ("'vda' bus='virtio'", "'hdc'")))
+        self.assertEqual(refusal(lv), "")
+
     def start_defined(self):
         """Returns the file of its definition."""
         self.virsh(self.n1, "define", self.variant(self.n1, "web", self.n1.d.path(self.volid), ("</os>", "</os><features><acpi/></features>")))
@@ -385,21 +411,27 @@ class Libvirt(ClusterTest):
         return pathlib.Path(self.n1.root, "etc/libvirt/qemu/web.xml")
 
     def test_a_switch_that_libvirt_could_not_save_is_saved_later(self):
-        stored = self.start_defined()
-        obstacle, copy = stored.with_suffix(".xml.new"), self.n1.d.path(self.n1.d.alloc("pool", 100, size="16M"))
-        pivot = "blockcopy", "web", "vda", copy, "--reuse-external", "--format=raw", "--transient-job", "--pivot"
-        snapshot = "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata"
-        for image, is_down, words in (copy, False, pivot), (".nightly", True, snapshot):
-            if is_down:
-                self.n1.d.stop()
+        n1, stored = self.n1, self.start_defined()
+        obstacle = stored.with_suffix(".xml.new")
+
+        def is_reported():
+            return "DEFINITION_NOT_SAVED" in [row["code"] for row in n1.d.get("/nodes/n1/doctor")]
+
+        def switch(image, *words):
             obstacle.mkdir()
-            self.virsh(self.n1, *words, check=False)
-            self.assertIn(image, self.virsh(self.n1, "domblklist", "web").out)
+            self.virsh(n1, *words or ("blockcopy", "web", "vda", f"{self.tmp}/{image}", "--transient-job", "--pivot"), check=False)
             self.assertNotIn(image, stored.read_text())
+            if not n1.d.is_running():
+                n1.start()
+            wait_until(is_reported, "the doctor reports it", 60, 0.5)
             obstacle.rmdir()
-            if is_down:
-                self.n1.start()
-            wait_until(lambda image=image: image in stored.read_text(), "the definition names " + image, 60)
+            wait_until(lambda: image in stored.read_text() and not is_reported(), "the definition names " + image, 60, 0.5)
+        n1.d.stop()
+        switch("first.img")
+        switch("second.img")
+        self.n2.kill_corosync()
+        wait_until(lambda: not n1.quorate(), "the quorum is lost", 60)
+        switch(".nightly", "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
 
     def test_a_definition_that_was_edited_by_hand_is_not_overwritten(self):
         stored = self.start_defined()

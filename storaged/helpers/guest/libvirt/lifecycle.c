@@ -3,11 +3,14 @@
 #include "helpers/guest/libvirt/lifecycle.h"
 
 #include <libvirt/virterror.h>
+#include <sys/stat.h>
 
 #include "base/macro.h"
 #include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/json-build.h"
+
+#define RESERVE_STEP (16 << 10)
 
 int lifecycle_find(virConnect *connection, json_object *args, virDomain **ret, struct storaged_error *err)
 {
@@ -138,12 +141,16 @@ static bool try_to_save(virDomain *domain)
                                     VIR_DOMAIN_AFFECT_CONFIG) == 0;
 }
 
-/* The file `reserve` is deleted at the last moment, since whatever has filled the disk takes any room. */
+/* The file `reserve` is given up in small steps, since whatever has filled the disk takes any room. */
 static int save(virDomain *domain, const char *reserve, struct storaged_error *err)
 {
-        if (try_to_save(domain) || (unlink(reserve) == 0 && try_to_save(domain)))
-                return 0;
-        return domain_fail("store the definition", err);
+        struct stat st;
+
+        while (!try_to_save(domain))
+                if (stat(reserve, &st) < 0 || st.st_size < RESERVE_STEP ||
+                    truncate(reserve, st.st_size - RESERVE_STEP) < 0)
+                        return domain_fail("store the definition", err);
+        return 0;
 }
 
 /* All disks change at once. libvirt reads their chains from the images. */
