@@ -112,10 +112,11 @@ class HaNode(FsNode):
 
     def must_reset(self, timeout):
         """A watchdog is armed from its first feeding until a V is written."""
-        size = self.watchdog.stat().st_size
+        written = self.watchdog.read_bytes()  # only once, or a node that arms it just now would look starved
+        size = len(written)
         if size != self.fed[0]:
             self.fed = (size, time.monotonic())
-        is_starved = size > 0 and time.monotonic() > self.fed[1] + timeout and not self.watchdog.read_bytes().endswith(b"V")
+        is_starved = size > 0 and time.monotonic() > self.fed[1] + timeout and not written.endswith(b"V")
         return is_starved or Path(self.root, "reboot").exists()
 
 
