@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 
 #include "base/fs.h"
+#include "base/shell.h"
 #include "cli/run.h"
 #include "cli/secret.h"
 #include "wire/config/coroconf.h"
@@ -118,17 +119,6 @@ int run_leave(Cli *c)
         return set(c, "sync", "0") ?: run_task(c);
 }
 
-static void add_quoted(StrBuf *script, const char *name, const char *value)
-{
-        strbuf_addf(script, "%s='", name);
-        for (; value && *value; value++)
-                if (*value == '\'')
-                        strbuf_adds(script, "'\\''");
-                else
-                        strbuf_addc(script, *value);
-        strbuf_adds(script, "'\n");
-}
-
 static const char sign_script[] = "set -e\n"
                                   "db=/etc/corosync/qnetd/nssdb file=$(mktemp)\n"
                                   "trap 'rm -f \"$file\"' EXIT\n"
@@ -152,9 +142,9 @@ int run_qdevice_setup(Cli *c)
         r = cli_call(c, "POST", "/cluster/config/qdevice/request", &params, &a);
         if (r != 0)
                 return r;
-        add_quoted(&script, "request", json_get_string(a.data, "request"));
-        add_quoted(&script, "cluster", json_get_string(a.data, "cluster"));
-        strbuf_adds(&script, sign_script);
+        shell_add_word(&script, "request=", json_get_string(a.data, "request") ?: "");
+        shell_add_word(&script, " cluster=", json_get_string(a.data, "cluster") ?: "");
+        strbuf_addf(&script, "\n%s", sign_script);
         r = strbuf_error(&script) < 0 ? cli_oom() : ssh(address, script.data, 2, &lines);
         if (r != 0)
                 return r;

@@ -7,6 +7,7 @@
 
 #include <time.h>
 
+#include "base/shell.h"
 #include "common/text.h"
 
 #define SCRIPT(s, ret, err, script, ...) \
@@ -87,7 +88,7 @@ int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
                 return error_set_param(err, -EKEYREJECTED, "portal", "can't read %s_id_rsa: %m", stem.text);
         strbuf_adds(&line, "LC_ALL=C exec");
         for (; *argv; argv++)
-                shell_add_word(&line, *argv);
+                shell_add_word(&line, " ", *argv);
         if (strbuf_error(&line) < 0)
                 return error_oom(err);
         r = zfs_exec(ZFS_ARGS("ssh", "-aTx", "-lroot", "-i", ZFS_WORD("%s_id_rsa", stem.text), "-oIdentitiesOnly=yes",

@@ -118,14 +118,3 @@ int table_pick_lun(const Table *t, unsigned seed)
         }
         return -ENOSPC;
 }
-
-void shell_add_word(StrBuf *line, const char *word)
-{
-        strbuf_adds(line, " '");
-        for (; *word; word++)
-                if (*word == '\'')
-                        strbuf_adds(line, "'\\''");
-                else
-                        strbuf_addc(line, *word);
-        strbuf_addc(line, '\'');
-}

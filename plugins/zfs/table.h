@@ -36,5 +36,3 @@ const Backstore *table_find(const Table *t, const char *base, const char *full);
 bool table_has_wwid(const Table *t, const char *wwid);
 /* A free number, or -ENOSPC. They are spread by `seed`, so that an old path rarely leads to a new disk. */
 int table_pick_lun(const Table *t, unsigned seed);
-/* Adds a word of a shell's command line. */
-void shell_add_word(StrBuf *line, const char *word);

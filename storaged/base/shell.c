@@ -2,21 +2,28 @@
 /* Between single quotes, only the quote itself is special. */
 #include "base/shell.h"
 
-#include "base/str.h"
+bool shell_is_plain(const char *word)
+{
+        return *word && !word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/+@")];
+}
+
+void shell_add_word(StrBuf *line, const char *before, const char *word)
+{
+        const char *quote = shell_is_plain(word) ? "" : "'";
+
+        strbuf_addf(line, "%s%s", before, quote);
+        for (; *word; word++)
+                if (*word == '\'')
+                        strbuf_adds(line, "'\\''");
+                else
+                        strbuf_addc(line, *word);
+        strbuf_adds(line, quote);
+}
 
 char *shell_quote(const char *word)
 {
-        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/+@";
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (*word && !word[strspn(word, plain)])
-                return strdup(word);
-        strbuf_addc(&b, '\'');
-        for (; *word; word++)
-                if (*word == '\'')
-                        strbuf_adds(&b, "'\\''");
-                else
-                        strbuf_addc(&b, *word);
-        strbuf_addc(&b, '\'');
+        shell_add_word(&b, "", word);
         return strbuf_take(&b);
 }

@@ -9,6 +9,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/shell.h"
+
 #define WORD COMMAND_NAME " "
 #define DEPTH_MAX 64
 
@@ -162,7 +164,5 @@ void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help
 
 const char *command_name_argument(const char *word, const char *placeholder)
 {
-        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/+@";
-
-        return word && *word && *word != '-' && !word[strspn(word, plain)] ? word : placeholder;
+        return word && *word != '-' && shell_is_plain(word) ? word : placeholder;
 }

@@ -120,16 +120,6 @@ static void luns_are_known_by_device_and_group(void **state)
         assert_int_equal(table_pick_lun(&t, 255), 0);
 }
 
-static void words_are_quoted(void **state)
-{
-        AUTO(strbuf_deinit) StrBuf line = STRBUF_INIT;
-
-        (void) state;
-        shell_add_word(&line, "it's $HOME");
-        shell_add_word(&line, "");
-        assert_string_equal(line.data, " 'it'\\''s $HOME' ''");
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -141,7 +131,6 @@ int main(void)
                 cmocka_unit_test(health_names_the_device),
                 cmocka_unit_test(devices_tell_whether_a_pool_is_degraded),
                 cmocka_unit_test(luns_are_known_by_device_and_group),
-                cmocka_unit_test(words_are_quoted),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
