@@ -128,9 +128,27 @@ static int check_activator(Job *j, const Guest *g, const Need *n, struct storage
                            err);
 }
 
+/* A mount may come from fstab, and the node would then stop booting. A container's mount has its manager. */
+static int check_other_user(Job *j, const Inventory *all, const Guest *user, const char *volid,
+                            struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (inventory_has_guest_with(all, volid))
+                return 0;
+        if (job_read_records(j, volid, &v, err) < 0)
+                return err->code;
+        if (v->is_shared_disk || volume_was_asked_for(v))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "nothing would activate volume '%s' for %s after a reboot of node %s: end that use, or give "
+                         "the LV a name of your own with lvrename",
+                         volid, user->id, user->node);
+}
+
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)
 {
-        const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage,
+        const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage, .with_others = true,
                                        .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
@@ -138,6 +156,7 @@ int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *er
         INVENTORY_EACH (g, &guests)
                 GUEST_EACH_NEED (n, g)
                         if (r >= 0 && need_is_current(n) && is_activated_on_demand(n, storage))
-                                r = check_activator(j, g, n, err);
+                                r = g->owner == GUEST_NONE ? check_other_user(j, &guests, g, n->volid, err)
+                                                           : check_activator(j, g, n, err);
         return r;
 }

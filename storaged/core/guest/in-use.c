@@ -226,9 +226,8 @@ static bool is_sibling(const char *a, const char *b)
  */
 static int check_unpublished(const Inventory *v, const char *volid, struct storaged_error *err)
 {
-        INVENTORY_EACH (g, v)
-                if (g->owner != GUEST_NONE && guest_find_need(g, volid))
-                        return 0;
+        if (inventory_has_guest_with(v, volid))
+                return 0;
         INVENTORY_EACH (g, v)
                 GUEST_EACH_NEED (n, g)
                         if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))

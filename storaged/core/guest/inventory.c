@@ -52,6 +52,14 @@ int inventory_add(Inventory *v, Guest *g)
         return r;
 }
 
+bool inventory_has_guest_with(const Inventory *v, const char *volid)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner != GUEST_NONE && guest_find_need(g, volid))
+                        return true;
+        return false;
+}
+
 int inventory_add_json(Inventory *v, json_object *guests)
 {
         int r = 0;

@@ -64,6 +64,8 @@ void inventory_deinit(Inventory *v);
 /* Takes over what `g` owns, and zeroes it, unless it fails. */
 int inventory_add(Inventory *v, Guest *g);
 int inventory_add_json(Inventory *v, json_object *guests);
+/* Whether a guest needs the volume. Mounts and other processes do not count. */
+bool inventory_has_guest_with(const Inventory *v, const char *volid);
 /* Moves the needs that a node of 0.2.0 has not told from the guest's configuration to it, pinned. 0 or -ENOMEM. */
 int inventory_add_untold_needs(Guest *told, Guest *conf);
 

@@ -54,6 +54,17 @@ class Leases(FenceWords, LabCase):
         self.must(2, "pkill -F /run/old.pid; pidwait -F /run/old.pid; true")
         self.must(2, "pvesm deactivate ibm:vm-160-disk-0 && pvesm free ibm:vm-160-disk-0", timeout=240)
 
+    def test_2_autoactivation_stays_while_a_volume_is_mounted(self):
+        conf = "/etc/pve/nodes/n2/lxc/161.conf"
+        self.must(2, """vgchange -y --setautoactivation y ibm && lvcreate -y -L 4m -n vm-161-disk-0 ibm &&
+                  mkfs.ext4 -q /dev/ibm/vm-161-disk-0 && mount --mkdir /dev/ibm/vm-161-disk-0 /run/data""", timeout=240)
+        self.refused(1, "pvesm repair ibm", "volume 'ibm:vm-161-disk-0' for the mount at /run/data after a reboot of node n2")
+        self.must(2, f"mkdir -p $(dirname {conf}) && echo rootfs: ibm:vm-161-disk-0 > {conf}")
+        self.assertIn("VG_AUTOACTIVATION", self.must(1, "pvesm repair ibm --dry-run", timeout=120))
+        self.must(2, f"rm {conf} && lvrename ibm vm-161-disk-0 data && pvesm repair ibm", timeout=240)
+        self.must(2, "umount /run/data && lvchange -an ibm/data && vgchange -aay ibm && test -b /dev/ibm/data", timeout=120)
+        self.must(2, "lvremove -y ibm/data && vgchange -y --setautoactivation n ibm", timeout=120)
+
     def test_2_on_proxmox_ve_a_node_without_storaged_stops_only_its_own_guests(self):
         conf, volume = "/etc/pve/nodes/n2/qemu-server/100.conf", "ibm:vm-100-disk-0"
         self.must(1, f"pvesm deactivate {volume} && install /bin/false /usr/sbin/qm", timeout=120)
