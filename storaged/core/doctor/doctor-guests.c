@@ -188,7 +188,7 @@ void check_guests(Doctor *d)
         AUTO_JSON *listed = json_object_new_object();
         Round round = { d, listed };
 
-        if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE }, &v, &err) < 0) {
+        if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE, .is_urgent = true }, &v, &err) < 0) {
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
                 return;
         }

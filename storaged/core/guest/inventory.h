@@ -58,6 +58,7 @@ typedef struct InventoryQuery {
         enum inventory_part part;
         bool with_others;    /* also whoever has a volume open without being a guest: GUEST_NONE */
         bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
+        bool is_urgent;      /* this node's libvirtd gets only seconds to answer */
 } InventoryQuery;
 
 void inventory_deinit(Inventory *v);

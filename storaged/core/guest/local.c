@@ -114,8 +114,9 @@ static enum libvirtd_patience get_patience(const Local *l)
 {
         if (l->is_hasty)
                 return LIBVIRTD_BRIEF;
-        return l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK ? LIBVIRTD_URGENT
-                                                                                               : LIBVIRTD_PATIENT;
+        if (l->query->is_urgent || (l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK))
+                return LIBVIRTD_URGENT;
+        return LIBVIRTD_PATIENT;
 }
 
 /* Without libvirt's answer, a running guest is still seen as a process, but a stopped one only in its files. */

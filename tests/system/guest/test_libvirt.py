@@ -678,6 +678,7 @@ class Libvirt(ClusterTest):
             d.add_dir("spare")
             d.pvesm("move", d.alloc("pool", 102, size="1M"), "spare", "--delete", "1")
             wait_until(is_reported, "it is a problem")
+            self.assertIn("libvirtd does not answer on node 'n2'", d.pvesm("doctor", "--all", check=False, timeout=45).out)
         finally:
             libvirtd.process.send_signal(signal.SIGCONT)
         wait_until(lambda: not is_reported(), "it answers again")
