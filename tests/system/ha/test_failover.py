@@ -307,6 +307,8 @@ class TwoVotes(Case):
     def test_the_survivor_keeps_its_guests_and_takes_the_others_only_after_confirm_off(self):
         self.add_guests(a=self.n1, b=self.n2)
         pid = self.n1.pid_of("a")
+        failure, = self.n1.d.get("/cluster/ha/plan", fail="n2")["failures"]
+        self.assertEqual([(fate["from"], fate["lost"]) for fate in failure["resources"]], [("n2", 1)])
         self.n1.wait_unlocked()
         self.n2.lose_power()
         end = time.monotonic() + self.watchdog_s + 5

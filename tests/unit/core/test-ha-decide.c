@@ -422,6 +422,8 @@ static void the_plan_says_what_keeps_a_failure_from_being_absorbed(void **state)
         assert_int_equal(plan(f, 1).status.reason, HA_REASON_DISARMED);
         f->node_facts[0].is_member = false;
         assert_int_equal(plan(f, 3).status.reason, HA_REASON_NO_QUORUM);
+        f->node_records[0].watchdog_s = f->node_records[1].watchdog_s = 0;
+        assert_int_equal(plan(f, 2).status.reason, HA_REASON_NO_QUORUM);
         f->c.device_votes = 1;
         assert_int_equal(plan(f, 1).status.reason, HA_REASON_DISARMED);
 }

@@ -68,6 +68,14 @@ static int decide_after_failure(const HaCluster *c, HaNodeSet failing, HaPlan *p
         return ha_decide(&after, ret);
 }
 
+/* A survivor without quorum stops its guests only if its watchdog is armed. */
+static bool keeps_its_guests(const HaCluster *c, int node, HaNodeSet failing, bool has_quorum)
+{
+        if (failing & ha_node_bit(node))
+                return false;
+        return has_quorum || (c->node_facts[node].is_member && !ha_node_is_guarded(&c->nodes[node]));
+}
+
 int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
 {
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
@@ -80,7 +88,7 @@ int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
                 HaFate fate = { .resource = i, .from = c->records[i].owner, .to = d.records[i].owner };
 
                 if (fate.from == HA_NONE || request == HA_REQUEST_IGNORED ||
-                    (ret->has_quorum && !(failing & ha_node_bit(fate.from))))
+                    keeps_its_guests(c, fate.from, failing, ret->has_quorum))
                         continue;
                 if (!ret->has_quorum || failing & ha_node_bit(fate.to)) {
                         fate.to = HA_NONE;

@@ -11,7 +11,7 @@ typedef struct HaFate {
 } HaFate;
 
 typedef struct HaPlan {
-        VEC(HaFate) fates; /* of the resources on those nodes; without quorum, of all. Sorted by id */
+        VEC(HaFate) fates; /* of the resources on those nodes; without quorum, also on armed ones. Sorted by id */
         size_t n_lost;     /* 0: the failure is absorbed */
         bool has_quorum;
         unsigned wait_s; /* from Corosync's report of the loss to the starts */
