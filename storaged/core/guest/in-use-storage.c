@@ -128,7 +128,7 @@ static int check_activator(Job *j, const Guest *g, const Need *n, struct storage
                            err);
 }
 
-/* A mount may come from fstab, and the node would then stop booting. A container's mount has its manager. */
+/* A node does not boot if a volume in its fstab stays inactive. Proxmox VE activates those of containers itself. */
 static int check_other_user(Job *j, const Inventory *all, const Guest *user, const char *volid,
                             struct storaged_error *err)
 {
@@ -142,7 +142,7 @@ static int check_other_user(Job *j, const Inventory *all, const Guest *user, con
                 return 0;
         return error_set(err, -EBUSY,
                          "nothing would activate volume '%s' for %s after a reboot of node %s: end that use, or give "
-                         "the LV a name of your own with lvrename",
+                         "the LV a name of your own with lvrename. Update /etc/fstab if it names the LV",
                          volid, user->id, user->node);
 }
 
