@@ -1396,7 +1396,7 @@ package PVE::Storage::Custom::StoragedPlugin;
 
 use parent 'PVE::Storage::Plugin';
 
-our $VERSION = '0.4.0';
+our $VERSION = '0.5.0';
 
 my $NEWEST_API = 15;
 
