@@ -15,6 +15,8 @@
  * library crashes at the next command (2.03.16). By default LVM checks every name below /dev before each command; if
  * all devices of the VG are device-mapper maps, we limit that to those.
  *
+ * A command that changes a group runs in a child process, so that it can be stopped: see stop_if_partial().
+ *
  * LVM has only one exit status for all errors, so a table maps its messages to errno values.
  */
 #include "common-lvm/cmd.h"
@@ -32,10 +34,12 @@
 #include <storaged/cleanup.h>
 
 #include "base/str.h"
+#include "common-lvm/child.h"
 #include "common-lvm/disk.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
 #include "common-lvm/sanlock.h"
+#include "common-lvm/vg.h"
 #include "common-lvm/writer.h"
 
 #define SAID_MAX 512
@@ -51,8 +55,10 @@ typedef struct Answer {
         char said[SAID_MAX];  /* all errors, joined */
         char first[SAID_MAX]; /* the first error, which usually is the cause of the others */
         bool is_cut;
-        bool lacks_device;         /* LVM has warned of that */
-        const LvmCmd *unstoppable; /* the command would write the metadata all the same; or NULL */
+        const char *changed_group; /* the group whose metadata the command writes; or NULL */
+        bool was_stopped;          /* before it wrote anything, because LVM missed a device of that group */
+        bool has_started;          /* LVM could be initialized */
+        int status;                /* LVM's exit status */
 } Answer;
 
 static Answer *current;
@@ -73,23 +79,23 @@ static int add_report_line(FILE *report, const char *line)
         return fprintf(report, "%.*s\"},\n", (int) ((end ?: tags + strlen(TAGS_KEY)) - line), line);
 }
 
-/* LVM warns of a missing device when it has read the group, and so before it writes. */
-static void note_missing(Answer *a, const char *message)
+/*
+ * Ends the child process if the message is LVM's warning that the group lacks a device.
+ *
+ * Whenever LVM writes the metadata, it marks the devices that it does not see as missing for all nodes, and the mark
+ * outlasts their return. Only some of its commands refuse to do that. But all of them warn when they have read the
+ * group, and so before they write.
+ */
+static void stop_if_partial(Answer *a, const char *message)
 {
-        const char *vg = str_skip(message, "WARNING: VG ");
-        const LvmCmd *c = a->unstoppable;
+        const char *rest = a->changed_group ? str_skip(message, "WARNING: VG ") : NULL;
 
-        if (!vg || !strstr(vg, " missing PV "))
+        if (rest)
+                rest = str_skip(rest, a->changed_group);
+        if (!rest || rest[0] != ' ' || !strstr(rest, " missing PV "))
                 return;
-        a->lacks_device = true;
-        if (!c || !c->group || !str_skip(str_skip(vg, c->group) ?: "", " is missing PV "))
-                return;
-        if (c->pin.host)
-                c->pin.host->log(c->pin.host->handle, STORAGED_LOG_ERROR,
-                                 "volume group %s was not changed: one of its devices has just failed; see `pvesm lun "
-                                 "list`",
-                                 c->group);
-        _exit(EXIT_FAILURE);
+        a->was_stopped = true;
+        child_end();
 }
 
 static void on_line(int level, const char *file, int line, int dm_errno, const char *message)
@@ -106,7 +112,7 @@ static void on_line(int level, const char *file, int line, int dm_errno, const c
                         a->is_cut = true;
                 return;
         }
-        note_missing(a, message);
+        stop_if_partial(a, message);
         if (level > LVM2_LOG_ERROR)
                 return;
         if (!a->first[0])
@@ -200,8 +206,6 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
         if (!f)
                 return -ENOMEM;
         (void) vfprintf(f, fmt, ap);
-        if (fflush(f) != 0 || str_skip(line, "lvremove "))
-                (void) fputs(" -S vg_missing_pv_count=0", f);
         if (c->skips_locks)
                 (void) fputs(" --nolocking", f);
         if (c->is_hosts) {
@@ -229,29 +233,28 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
         return 0;
 }
 
-/* *ret: LVM's exit status. -EIO: LVM could not be started. */
-static int run_line(const char *line, int *ret)
+static void run_line(const void *line, void *answer)
 {
+        Answer *a = answer;
         void *handle;
 
+        assert(!current); /* liblvm2cmd runs one command at a time */
+        current = a;
         lvm2_log_fn(on_line);
         handle = lvm2_init();
-        if (!handle)
-                return -EIO;
         /*
          * Never lvm2_disable_dmeventd_monitoring(): from then on this process would skip suspended devices. multipathd
          * suspends a map for each new path, and a change would mark that LUN as missing for all nodes.
          */
-        *ret = lvm2_run(handle, line);
-        lvm2_exit(handle);
-        return 0;
+        if (handle) {
+                a->has_started = true;
+                a->status = lvm2_run(handle, line);
+                lvm2_exit(handle);
+        }
+        current = NULL;
 }
 
-/*
- * Whenever LVM writes the metadata, it marks the devices that this node lacks as missing for all nodes, and the mark
- * outlasts their return. Some of its commands refuse to do that; lvremove, vgextend and vgchange don't. A device may
- * fail after our report. Then lvremove selects nothing; the other two can only be stopped by ending this process.
- */
+/* Every command that is neither a report nor listed here counts as a change of the metadata. */
 static bool keeps_metadata(const char *line)
 {
         return str_skip(line, "lvchange -y -a") || str_skip(line, "lvchange --refresh ") ||
@@ -281,31 +284,56 @@ static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_e
 {
         AUTO(vg_writer_deinit) VgWriter writer = VG_WRITER_INIT;
         AUTO(freep) char *line = NULL;
-        int r = make_line(c, !a->report && !keeps_metadata(fmt), fmt, ap, &line), status = 0;
+        int r = make_line(c, !a->report && !keeps_metadata(fmt), fmt, ap, &line);
+        bool is_change;
 
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        if (!a->report && !keeps_metadata(line))
+        is_change = !a->report && !keeps_metadata(line);
+        if (is_change)
                 r = lvm_cmd_check_whole(c, action, err) ?: lvm_cmd_check_lock(c, err) ?: vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
-        if (!keeps_metadata(line) && (str_skip(line, "vgextend ") || str_skip(line, "vgchange ")))
-                a->unstoppable = c;
-        assert(!current); /* liblvm2cmd runs one command at a time */
-        current = a;
-        r = run_line(line, &status);
-        current = NULL;
+        a->changed_group = is_change ? c->group : NULL;
+        if (a->changed_group)
+                r = child_run(run_line, line, a, sizeof(*a));
+        else
+                run_line(line, a);
         if (r < 0)
+                return error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r));
+        if (a->was_stopped)
+                return refuse_partial(c, action, err);
+        if (!a->has_started)
                 return error_set(
-                        err, r,
+                        err, -EIO,
                         "cannot %s: LVM could not be started (%s); is lvm2 installed, and is /etc/lvm/lvm.conf valid?",
                         action, a->first[0] ? a->said : "it gave no reason");
-        if (a->lacks_device && str_skip(line, "lvremove "))
-                return refuse_partial(c, action, err);
-        if (status == LVM2_COMMAND_SUCCEEDED)
+        if (a->status == LVM2_COMMAND_SUCCEEDED)
                 return 0;
         r = a->said[0] ? reason_of(a->said) : -EIO;
         return error_set(err, r, "%s: cannot %s: %s", c->what, action, a->first[0] ? a->said : "LVM gave no reason");
+}
+
+/*
+ * Like run(), but if the command was stopped, searches for the group's devices and repeats it. LVM only sees the
+ * devices of our last report, and another node may have added one since.
+ */
+static int run_on_whole_group(LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt,
+                              va_list ap)
+{
+        AUTO(vg_deinit) Vg group = { 0 };
+        va_list first;
+        int r;
+
+        va_copy(first, ap);
+        r = run(c, action, a, err, fmt, first);
+        va_end(first);
+        if (!a->was_stopped || vg_refresh(&group, c, c->group, NULL) < 0)
+                return r;
+        *a = (Answer) { 0 };
+        if (err)
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        return run(c, action, a, err, fmt, ap);
 }
 
 /*
@@ -373,7 +401,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
         int r;
 
         va_start(ap, fmt);
-        r = run(c, action, &a, err, fmt, ap);
+        r = run_on_whole_group(c, action, &a, err, fmt, ap);
         va_end(ap);
         /* The locks were released when the storage was lost, or stopped by an administrator: start them again. */
         if (r == -EAGAIN && c->vg && lvm_cmd_start_locks(c, c->vg, RESTART_WAIT_S, c->uses_sanlock ? err : NULL) == 0) {
@@ -381,7 +409,7 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
                 if (err) /* from the first attempt */
                         (void) error_set(err, 0, "%s", "");
                 va_start(ap, fmt);
-                r = run(c, action, &a, err, fmt, ap);
+                r = run_on_whole_group(c, action, &a, err, fmt, ap);
                 va_end(ap);
         }
         if (r < 0 && !c->is_unlocked && may_skip_global_lock(c, &a, fmt)) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Runs LVM commands in this process, one at a time, with text or JSON output. */
+/* Runs LVM commands through its library, one at a time, with text or JSON output. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -28,8 +28,9 @@ typedef struct LvmCmd {
         VgPin pin;          /* which group its name stands for */
         const char *vg; /* borrowed: if a command finds that the locks of this group are not started, start them; NULL:
                            fail */
-        const char *group; /* borrowed: the name of the group that its commands change; or NULL */
-        const char *what;  /* borrowed, for error messages: the storage's id, or another description */
+        const char *group;      /* borrowed: the name of the group that its commands change; or NULL */
+        const char *new_device; /* borrowed: LVM may use it besides the group's own devices; or NULL */
+        const char *what;       /* borrowed, for error messages: the storage's id, or another description */
 } LvmCmd;
 
 void lvm_cmd_deinit(LvmCmd *c);

@@ -147,6 +147,8 @@ static int limit(const Vg *v, LvmCmd *c)
         for (size_t i = 0; i < v->n_pvs; i++)
                 if (!v->pvs[i].is_missing && v->pvs[i].device[0] == '/')
                         devices[n++] = v->pvs[i].device;
+        if (c->new_device)
+                devices[n++] = c->new_device;
         r = n > 0 ? lvm_cmd_limit(c, devices, n) : 0;
         free(devices);
         return r;
@@ -368,7 +370,10 @@ static int report(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err
  */
 int vg_refresh(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)
 {
-        return is_unchanged(v) ? 0 : report(v, c, name, err);
+        /* A command that was stopped may have found a device missing since `v` was read. */
+        if (!c->lacks_device && is_unchanged(v))
+                return 0;
+        return report(v, c, name, err);
 }
 
 int vg_reload(Vg *v, LvmCmd *c, const char *name, struct storaged_error *err)

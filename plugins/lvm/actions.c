@@ -200,21 +200,13 @@ static int vg_create(Act *a)
 /* Limits LVM to the group's devices and `more`. If that is NULL, only for a group that a storage has recorded. */
 static int limit_to_record(Act *a, const char *more)
 {
-        AUTO(strlist_deinit) StrList devices = STRLIST_INIT;
         AUTO(vg_deinit) Vg v = { 0 };
         int r = pin_load(&a->cmd.pin, a->vg, a->err);
 
         if (r < 0 || (!more && !vg_record_exists(&a->cmd.pin.record)))
                 return r;
-        r = vg_refresh(&v, &a->cmd, a->vg, a->err);
-        if (r < 0 || !more)
-                return r;
-        r = strlist_adds(&devices, more);
-        for (size_t i = 0; r == 0 && i < v.n_pvs; i++)
-                r = strlist_adds(&devices, v.pvs[i].device);
-        if (r == 0)
-                r = lvm_cmd_limit(&a->cmd, (const char *const *) devices.items, devices.n);
-        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+        a->cmd.new_device = more;
+        return vg_refresh(&v, &a->cmd, a->vg, a->err);
 }
 
 static int vg_extend(Act *a)

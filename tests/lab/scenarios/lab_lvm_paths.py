@@ -172,7 +172,8 @@ class Paths(ThinCase):
         self.begin(f"pvesm free {volume}")
         self.wait_for("pgrep -r T storaged-worker > /run/stopped")
         self.run_on(1, f"dmsetup suspend --noflush --nolockfs {san.device(2)}; pkill -CONT -F /run/stopped")
-        self.wait_for(f"test -s /run/result || ls -l /proc/$(cat /run/stopped)/fd | grep -w $(realpath {san.device(2)})")
+        self.wait_for(f"test -s /run/result || ls -l /proc/$(pgrep -P $(cat /run/stopped) || cat /run/stopped)/fd |"
+                      f" grep -w $(realpath {san.device(2)})")
         self.run_on(1, f"dmsetup resume {san.device(2)}")
         self.finish()
         self.run_on(2, "pvesm activate ibm:vm-305-disk-0")

@@ -48,6 +48,9 @@ class LvmLocks(unittest.TestCase):
         self.addCleanup(w.stop)
         return w
 
+    def state(self, vg, columns):
+        return self.lockd.lvm("vgs", "--noheadings", "-o", columns, vg).split()
+
     def test_each_change_takes_the_groups_lock(self):
         w = self.worker("each")
         w.must(MAKE.format("a", "each"), MAKE.format("d", "each"))
@@ -91,20 +94,35 @@ class LvmLocks(unittest.TestCase):
         self.lockd.lvm("vgextend", "-qq", "grew", self.lockd.disk())
         w.must("look", MAKE.format("a", "grew").replace("4m", "300m"))
 
+    def test_a_change_is_repeated_with_a_device_that_was_added_after_the_report(self):
+        w = self.worker("late")
+        w.must("reach", MAKE.format("a", "late"))
+        for number, change in enumerate(CHANGES):
+            with self.subTest(change):
+                w.must("look")
+                added = self.lockd.disk(16)
+                self.lockd.lvm("vgextend", "-qq", "late", added)
+                self.lockd.lvm(*MAKE.format(f"on{number}", "late").split(), added)  # LVM forgets the mark of an unused device
+                before = self.state("late", "vg_seqno")
+                w.must(change.format(vg="late"))
+                self.assertEqual(self.state("late", "vg_missing_pv_count"), ["0"])
+                self.assertNotEqual(self.state("late", "vg_seqno"), before)
+
     def test_a_device_that_fails_after_the_report_is_not_marked_as_missing(self):
         for vg, change in (("remove", "lvremove -y -f remove/a"), ("tag", "vgchange -y --addtag x tag"),
                            ("convert", "vgchange -y --locktype none --lockopt force convert"),
-                           ("extend", "vgextend -qq extend {}")):
+                           ("extend", "vgextend -qq extend {}"), ("lvtag", "lvchange -y --addtag x lvtag/a")):
             with self.subTest(change):
                 w, second, spare = self.worker(vg), self.lockd.disk(), self.lockd.disk()
                 self.lockd.lvm("vgextend", "-qq", vg, second, spare)
                 w.must("reach", "look", MAKE.format("a", vg), f"{MAKE.format('b', vg)} {second}")
                 self.lockd.lvm("vgreduce", "-qq", vg, spare)  # the worker's filter still admits it
                 subprocess.run(["mount", "--bind", "/dev/null", second, "--namespace", str(w.p.pid)], check=True)
-                print(change.format(spare), file=w.p.stdin, flush=True)
-                answer = w.p.stdout.readline()
-                self.assertEqual(self.lockd.lvm("vgs", "--noheadings", "-o", "vg_missing_pv_count,lv_count", vg).split(), ["0", "2"])
-                self.assertRegex(answer, "is missing on this node" if vg == "remove" else "^$")
+                before = self.state(vg, "vg_seqno")
+                self.assertIn("is missing on this node", w.do(change.format(spare))[1])
+                self.assertEqual(self.state(vg, "vg_missing_pv_count,vg_seqno"), ["0", *before])
+                subprocess.run(["umount", second, "--namespace", str(w.p.pid)], check=True)
+                w.must("look", f"lvchange -y --addtag back {vg}/b")
 
     def test_locks_that_were_stopped_are_started_again(self):
         w = self.worker("stopped")

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * liblvm2cmd can't cancel a command, so a command that we may have to stop needs a process of its own. The child
+ * inherits the worker's file descriptors. So the flock of writer.c lasts until the child's last write has ended, even
+ * if the worker is killed.
+ */
+#include "common-lvm/child.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+void child_end(void)
+{
+        _exit(EXIT_SUCCESS);
+}
+
+/* A command that has died halfway leaves what a dead worker leaves, and the daemon cleans up only after the latter. */
+static void wait_or_die(pid_t child)
+{
+        int status = 0;
+
+        if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child && WIFEXITED(status) &&
+            WEXITSTATUS(status) == EXIT_SUCCESS)
+                return;
+        if (WIFSIGNALED(status))
+                (void) raise(WTERMSIG(status)); /* for the daemon's log */
+        _exit(EXIT_FAILURE);
+}
+
+int child_run(ChildFn fn, const void *input, void *result, size_t size)
+{
+        void *shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        pid_t parent = getpid(), child;
+        int r;
+
+        if (shared == MAP_FAILED)
+                return -errno;
+        memcpy(shared, result, size);
+        child = fork();
+        r = child < 0 ? -errno : 0;
+        if (child == 0) {
+                if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
+                        _exit(EXIT_FAILURE);
+                fn(input, shared);
+                child_end();
+        }
+        if (child > 0) {
+                wait_or_die(child);
+                memcpy(result, shared, size);
+        }
+        (void) munmap(shared, size);
+        return r;
+}
