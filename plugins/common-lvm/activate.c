@@ -161,6 +161,20 @@ static bool needs_refresh(const Lvm *l, const VgLv *lv, const DmDevice *d)
         return d->n_open == 0 && (!lv->is_loaded || d->is_suspended || !vg_is_beneath(&l->state, d));
 }
 
+/*
+ * A killed command may have loaded a table whose extents it never committed. If the table in effect matches the
+ * metadata, LVM's refresh loads nothing, and its resume would put that other table into effect. So we drop it first.
+ */
+int lvm_refresh(Lvm *l, const char *name, struct storaged_error *err)
+{
+        const VgLv *lv = vg_find(&l->state, name);
+        int r = lv ? dm_drop_loaded_table(l->state.uuid, lv->uuid) : 0;
+
+        if (r < 0)
+                return error_set(err, r, "%s: cannot %s: %s", l->storage, "refresh a volume's table", strerror(-r));
+        return lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg, name);
+}
+
 /* LVM reuses the device of a snapshot that has become the volume on another node, with its read-only flag. */
 static void clear_read_only(const Lvm *l, const char *name)
 {
@@ -198,7 +212,7 @@ int lvm_activate(Lvm *l, const char *name, uint32_t mode, struct storaged_error 
         if (!before.exists) {
                 l->state.lvs[lv - l->state.lvs].is_loaded = true;
         } else if (needs_refresh(l, lv, &before)) {
-                r = lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg, name);
+                r = lvm_refresh(l, name, err);
                 if (r < 0)
                         return r;
         }

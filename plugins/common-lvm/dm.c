@@ -207,6 +207,23 @@ int dm_make_error(const char *vg, const char *lv, struct storaged_error *err)
         return 0;
 }
 
+int dm_drop_loaded_table(const char *vg_uuid, const char *lv_uuid)
+{
+        AUTO(dm_task_destroyp) struct dm_task *t = NULL;
+        char dashed[DM_UUID_MAX], uuid[DM_UUID_MAX] = UUID_PREFIX;
+        size_t n = strlen(uuid);
+
+        (void) snprintf(dashed, sizeof(dashed), "%.40s%.40s", vg_uuid, lv_uuid);
+        for (const char *p = dashed; *p; p++)
+                if (*p != '-')
+                        uuid[n++] = *p;
+        dm_be_silent();
+        t = dm_task_create(DM_DEVICE_CLEAR);
+        if (!t || !dm_task_set_uuid(t, uuid))
+                return -ENOMEM;
+        return dm_task_run(t) || dm_task_get_errno(t) == ENXIO ? 0 : -EIO;
+}
+
 static bool copy_targets(struct dm_task *from, struct dm_task *to, uint64_t sectors)
 {
         uint64_t start = 0, length = 0;

@@ -37,6 +37,8 @@ typedef int (*DmFn)(void *userdata, const char *lv, const DmDevice *d);
 int dm_each(const char *vg, const char *vg_uuid, DmFn fn, void *userdata, STORAGED_ERR);
 /* Makes all I/O to the device fail, even if it is open, so that this node can't write to the storage any more. */
 int dm_make_error(const char *vg, const char *lv, STORAGED_ERR);
+/* Drops the table that was loaded for the LV's device, and is not in effect yet. The UUIDs may have dashes. */
+int dm_drop_loaded_table(const char *vg_uuid, const char *lv_uuid);
 /* Ends its table at `bytes`, until LVM loads it again. Only for linear volumes. */
 int dm_shorten(const char *vg, const char *lv, uint64_t bytes, STORAGED_ERR);
 

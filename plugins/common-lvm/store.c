@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/str.h"
+#include "common-lvm/suspended.h"
 
 void lvm_stop_common(Lvm *l)
 {
@@ -67,14 +68,15 @@ int lvm_reach(Lvm *l, struct storaged_error *err)
                         err, -EPERM,
                         "storage \"%s\": volume group \"%s\" was exported (vgexport); vgimport it on one node first",
                         l->storage, l->vg);
-        if (!vg_is_shared(&l->state))
-                return 0;
-        r = lvm_cmd_start_locks(&l->cmd, l->vg, LOCKS_WAIT_S, err);
+        if (vg_is_shared(&l->state))
+                r = lvm_cmd_start_locks(&l->cmd, l->vg, LOCKS_WAIT_S, err);
         if (r < 0 && access("/run/lvm/lvmlockd.socket", F_OK) < 0)
                 return error_set(err, -EHOSTDOWN,
                                  "storage \"%s\": volume group \"%s\" is shared by %s locks, and lvmlockd is not "
                                  "running on node %s; start it (systemctl start lvmlockd)",
                                  l->storage, l->vg, l->state.lock_type, l->host->node);
+        if (r == 0)
+                suspended_resume(l);
         return r;
 }
 

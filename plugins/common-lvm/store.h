@@ -54,7 +54,10 @@ struct Lvm {
 /* --- lifecycle, store.c */
 int lvm_start_common(const struct storaged_host *host, const struct storaged_config *config, Lvm *l, STORAGED_ERR);
 void lvm_stop_common(Lvm *l);
-/* Checks that the VG exists, records it if that is still to do, and starts its locks on this node. */
+/*
+ * Checks that the VG exists, records it if that is still to do, and starts its locks on this node. The daemon activates
+ * a storage again after a crash of any of its workers, so this also resumes the devices that were left suspended.
+ */
 int lvm_reach(Lvm *l, STORAGED_ERR);
 /* Forgets which group the name stood for, so that the next call reads the record or searches again. */
 void lvm_unpin(Lvm *l);
@@ -117,6 +120,8 @@ enum LvmHold { LVM_NOT_HELD = 0, LVM_HELD_BEFORE, LVM_HELD_NOW };
 
 int lvm_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *userdata, STORAGED_ERR);
 int lvm_activate(Lvm *l, const char *name, uint32_t mode, STORAGED_ERR);
+/* Gives the device of an active LV the table that the metadata describes, and resumes it if it is suspended. */
+int lvm_refresh(Lvm *l, const char *name, STORAGED_ERR);
 int lvm_deactivate(Lvm *l, const char *name, STORAGED_ERR);
 /*
  * Removes the device of a volume that was cut off from its storage, without LVM. -EBUSY: it is open; `err` says by

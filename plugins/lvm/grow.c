@@ -267,9 +267,7 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         if (is_behind(lv, &g->device)) {
                 if (g->is_unlocked)
                         return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
-                r = lvm_fault(l, "thin.refresh", err)
-                            ?: lvm_cmd(&l->cmd, "refresh a volume's table", err, "lvchange --refresh %s/%s", l->vg,
-                                       g->name);
+                r = lvm_fault(l, "thin.refresh", err) ?: lvm_refresh(l, g->name, err);
                 if (r < 0 || g->is_for_guest)
                         return r;
         }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common-lvm/sanlock.h"
+#include "common-lvm/suspended.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/actions.h"
 #include "lvm/fencing/fencing.h"
@@ -317,6 +318,8 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = lost_find(l, fn, userdata);
         if (r == 0)
                 r = lvm_find_protected(l, fn, userdata);
+        if (r == 0)
+                r = suspended_find(l, fn, userdata, err);
         if (r == 0 && activates_too_much(l)) {
                 (void) snprintf(summary, sizeof(summary),
                                 "every node that sees volume group %s activates it and its volumes at boot, and then "

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-lvm/suspended.h"
 #include "common-lvm/unfinished.h"
 #include "lvmthin/thin.h"
 
@@ -205,6 +206,8 @@ static int thin_health(void *self, storaged_finding_fn fn, void *userdata, struc
                 r = pool_look(l->vg, l->pool, &p, err);
         if (r == 0)
                 r = lvm_find_protected(l, fn, userdata);
+        if (r == 0)
+                r = suspended_find(l, fn, userdata, err);
         if (r != 0 || !p.is_active)
                 return r;
         if (p.is_failed || p.is_out_of_space) {

@@ -20,6 +20,7 @@
 #include "core/nodes/nodes.h"
 #include "core/pve/claim-parts.h"
 #include "core/pve/host.h"
+#include "core/storage/storage.h"
 #include "core/volume/held.h"
 
 #define DELAY_USEC (2 * USEC_PER_SEC) /* most marks are gone by then */
@@ -33,6 +34,7 @@ typedef struct Writer {
         uint64_t lost_usec;  /* the loss of its node to which `held` belongs */
         uint64_t fence_usec; /* the next attempt is not before */
         bool is_thin;        /* one of the storages is, so guests will pause */
+        bool was_left;       /* this node's own mark was left over, and has just been removed */
         WriterFacts facts;
 } Writer;
 
@@ -56,19 +58,21 @@ static int list_marks(Core *c, void *names, struct storaged_error *err)
 }
 
 /* No worker can begin a change while we have the flock. */
-static int remove_own(Core *c, void *name, struct storaged_error *err)
+static int remove_own(Core *c, void *data, struct storaged_error *err)
 {
+        Writer *m = data;
         AUTO(freep) char *dir = NULL, *path = NULL;
         AUTO(closep) int fd = -EBADF;
 
         if (record_directory(&c->paths, RECORD_LOCAL_VG_WRITER, &dir) < 0 ||
-            record_path(&c->paths, RECORD_LOCAL_VG_WRITER, name, &path) < 0)
+            record_path(&c->paths, RECORD_LOCAL_VG_WRITER, m->name, &path) < 0)
                 return error_oom(err);
         (void) mkdir(dir, 0700); /* if this fails, so does the rest */
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
                 return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
-        return record_remove(&c->paths, RECORD_VG_WRITER, name, FENCE_NONE, err);
+        m->was_left = record_exists(&c->paths, RECORD_VG_WRITER, m->name) != 0;
+        return record_remove(&c->paths, RECORD_VG_WRITER, m->name, FENCE_NONE, err);
 }
 
 static int read_proofs(Core *c, void *data, struct storaged_error *err)
@@ -104,6 +108,21 @@ static int find_storages(const Config *config, Writer *m, struct storaged_error 
                         return error_oom(err);
         }
         return 0;
+}
+
+/* The writer may have died while LVM had a device suspended. Activating its storages again resumes that. */
+static int settle_own(Job *j, Writer *m, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = job_aside(j, remove_own, m, err);
+
+        if (r < 0 || !m->was_left)
+                return r;
+        m->was_left = false;
+        r = find_storages(c->config, m, err);
+        for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
+                storage_clean_up(c, m->storages.items[i]);
+        return r;
 }
 
 static int remember_held(Job *j, Writer *m, struct storaged_error *err)
@@ -160,7 +179,7 @@ static int follow(Job *j, void *data, struct storaged_error *err)
 
         if (r < 0 || !strlist_has(&names, m->name))
                 return r;
-        r = str_eq(m->node, c->node) ? job_aside(j, remove_own, m->name, err) : settle_other(j, m, err);
+        r = str_eq(m->node, c->node) ? settle_own(j, m, err) : settle_other(j, m, err);
         return r < 0 ? r : DUTY_E_AGAIN;
 }
 
