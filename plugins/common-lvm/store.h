@@ -43,6 +43,7 @@ struct Lvm {
         unsigned thin_overcommit;                    /* percent of the group that may be promised; 0: any */
         struct Usage *usage;                         /* lvm/space.c */
         bool is_saferemove;
+        bool discards_removed;    /* on-volume-remove has discard=1 */
         bool is_shared;           /* the property `shared`: other nodes use the VG, too */
         uint64_t saferemove_bps;  /* 0: no limit */
         uint64_t saferemove_step; /* bytes */

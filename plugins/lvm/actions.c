@@ -23,6 +23,7 @@
 #include "common-lvm/lockd.h"
 #include "common-lvm/search.h"
 #include "common-lvm/writer.h"
+#include "lvm/discard.h"
 #include "lvm/fencing/fencing.h"
 #include "lvm/grow.h"
 #include "lvm/guard.h"
@@ -405,6 +406,21 @@ static int sharing(Act *a)
         return r;
 }
 
+/* {"unable"?: a device of the group that can't discard} */
+static int check_discard(Act *a)
+{
+        AUTO(vg_deinit) Vg v = { 0 };
+        int r = refresh(a, &v);
+
+        if (r < 0)
+                return r;
+        a->answer = json_object_new_object();
+        for (const VgPv *pv = v.pvs; r == 0 && pv < v.pvs + v.n_pvs; pv++)
+                if (!pv->is_missing && !discard_is_supported(pv->device))
+                        r = json_add_string(a->answer, "unable", pv->device);
+        return r < 0 ? error_set(a->err, r, "out of memory") : 0;
+}
+
 static int host_setup(Act *a)
 {
         return host_lvm_use_lockd(a->host, a->err);
@@ -680,6 +696,7 @@ static const struct {
         { "lock-check", check_locking },
         { "vg-info", vg_info },
         { "sharing", sharing },
+        { "check-discard", check_discard },
         { "host-setup", host_setup },
         { "vg-create", vg_create, .is_changing = true },
         { "vg-extend", vg_extend, .is_changing = true },
@@ -716,6 +733,7 @@ const struct storaged_action lvm_actions[] = {
         { "lock-check", "Check whether a lock manager can be used on this node.", READ | SERIES, p_locking },
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
         { "sharing", "Tell whether nodes share a volume group through locks.", READ | SERIES, p_vg },
+        { "check-discard", "Check that all devices of a volume group support discard.", READ | SERIES, p_vg },
         { "host-setup", "Let this node's own LVM use volume groups with locks.", SERIES, p_none },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },
         { "vg-extend", "Add an empty LUN to a volume group.", SLOW, p_extend },
@@ -734,7 +752,7 @@ const struct storaged_action lvm_actions[] = {
         { "inode", "Show a number that identifies a volume under any name.", STORAGE | READ, p_volume },
         { "guard-follow", "Add the group's new LUNs to the disks that this node's LVM may use.", STORAGE, p_none },
         { "await-luns", "Wait until the LUNs of the volume group answer.", STORAGE | READ, p_none },
-        { "wipe", "Zero the volumes that were removed on this node with saferemove.", STORAGE | STORAGED_ACTION_TASK,
+        { "wipe", "Zero or discard the volumes that were removed on this node.", STORAGE | STORAGED_ACTION_TASK,
           p_none },
         { "reap", "Free the space of overwritten volumes.", STORAGE, p_volumes },
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },

@@ -31,12 +31,15 @@ int lvm_note_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 int lvm_free(void *self, STORAGED_VOL, STORAGED_ERR);
 /* Finishes those that dead processes of this node have begun; l->state must be current, and is afterwards. */
 int lvm_finish_frees(Lvm *l, STORAGED_ERR);
-/* Removes an LV with a guest's data; with saferemove it only takes its name, and leaves the rest to lvm_wipe(). */
+/* Whether removed volumes are zeroed or discarded before their space is freed. */
+bool lvm_wipes_removed(const Lvm *l);
+/* Removes an LV with a guest's data; if it is to be wiped, this only takes its name, and leaves the rest to lvm_wipe().
+ */
 int lvm_discard(Lvm *l, const char *name, STORAGED_ERR);
 /* For the end of an active LV that is about to be freed: discards it, or with saferemove zeroes it. */
 int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, STORAGED_ERR);
 
-/* Overwrites what this node removed with zeroes; *ret: the names, separated by commas. Needs no lock of the storage. */
+/* Zeroes or discards what this node removed; *ret: the names, separated by commas. Needs no lock of the storage. */
 int lvm_wipe(Lvm *l, json_object **ret, STORAGED_ERR);
 /* Then frees their space. */
 int lvm_reap(Lvm *l, const char *volumes, STORAGED_ERR);

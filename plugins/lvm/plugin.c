@@ -12,6 +12,7 @@
 #include "lvm/lvm.h"
 
 #include <errno.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -28,36 +29,53 @@
 #include "lvm/room.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
+#include "wire/on-remove.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define STEP_DEFAULT_MIB 32
+#define RATE_MAX 1e18 /* bytes per second; anything above is as good as no limit */
 #define AUTOACTIVATION "VG_AUTOACTIVATION"
 #define PERCENT_LEFT 10 /* of the metadata area: `health` warns below this */
 
 /* --- configuration */
 
-/* "10M", "1.5G", "10485760": bytes per second; 0: invalid. Proxmox VE writes a minus before a strict limit. */
-static uint64_t parse_rate(const char *s)
+/*
+ * Parses bytes per second, such as "10M", "1.5G" or "10485760". Zero means no limit. Proxmox VE writes a minus before a
+ * strict limit.
+ */
+static int parse_rate(const char *s, uint64_t *ret)
 {
         static const char units[] = "KMGT";
+        const char *number = s + (*s == '-');
         char *end;
-        double v = strtod(s + (*s == '-'), &end);
+        double v = strtod(number, &end);
         const char *u = *end ? strchr(units, *end >= 'a' ? *end - 'a' + 'A' : *end) : NULL;
 
-        if (end == s || v <= 0 || (*end && (!u || (end[1] && strcmp(end + 1, "B") != 0))))
-                return 0;
+        if (end == number || !strpbrk(number, "0123456789") || isnan(v))
+                return -EINVAL;
+        if (*end && (!u || (end[1] && strcmp(end + 1, "B") != 0)))
+                return -EINVAL;
         for (const char *p = units; u && p <= u; p++)
                 v *= 1024;
-        return v >= 1 && v < 1e18 ? (uint64_t) v : 0;
+        if (v < 0 || (v > 0 && v < 1))
+                return -EINVAL;
+        *ret = v < RATE_MAX ? (uint64_t) v : 0;
+        return 0;
 }
 
 static int lvm_check_config(const struct storaged_host *host, const struct storaged_config *config,
                             struct storaged_error *err)
 {
         const char *rate = storaged_config_get(config, "saferemove_throughput");
+        const char *on_remove = storaged_config_get(config, ON_REMOVE_PROPERTY);
+        OnRemove options;
+        uint64_t bps;
 
         (void) host;
-        if (rate && parse_rate(rate) == 0)
+        if (on_remove && on_remove_parse(on_remove, &options) < 0)
+                return error_set_param(err, -EINVAL, ON_REMOVE_PROPERTY,
+                                       "invalid on-volume-remove '%s': use discard=1 or discard=0", on_remove);
+        if (rate && parse_rate(rate, &bps) < 0)
                 return error_set_param(err, -EINVAL, "saferemove_throughput",
                                        "invalid saferemove_throughput '%s': use bytes per second, such as 10M or 1.5G",
                                        rate);
@@ -85,7 +103,9 @@ static int lvm_start(const struct storaged_host *host, const struct storaged_con
         l->thin_overcommit = (unsigned) strtoul(storaged_config_get(config, "thin-overcommit") ?: "0", NULL, 10);
         l->is_shared = storaged_config_get_bool(config, "shared");
         l->is_saferemove = storaged_config_get_bool(config, "saferemove");
-        l->saferemove_bps = rate ? parse_rate(rate) : 0;
+        l->discards_removed = on_remove_discards(storaged_config_get(config, ON_REMOVE_PROPERTY));
+        if (rate)
+                (void) parse_rate(rate, &l->saferemove_bps); /* an invalid one sets no limit */
         l->saferemove_step = (step ? strtoull(step, NULL, 10) : STEP_DEFAULT_MIB) * MIB;
         l->base = base ? strdup(base) : NULL;
         r = base && !l->base ? error_set(err, -ENOMEM, "out of memory") : lvm_start_common(host, config, l, err);
@@ -393,6 +413,9 @@ static const struct storaged_property properties[] = {
         { .name = "content" },
         { .name = "disable" },
         { .name = "nodes" },
+        { .name = ON_REMOVE_PROPERTY,
+          .type = STORAGED_PROPERTY_STRING,
+          .description = "With discard=1, the space of removed volumes and snapshots is returned to the array." },
         { .name = "saferemove" },
         { .name = "saferemove-stepsize" },
         { .name = "saferemove_throughput" },

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Removes volumes. Without saferemove this is one commit of LVM. With saferemove the LV is renamed to del-NAME, so it
- * is no longer a volume, and gets a tag with the node's name. Then the daemon calls `wipe`, which overwrites it with
- * zeroes (by the array, if possible). This needs no lock, as nobody else can get the space yet. Finally it calls `reap`
- * under the lock to free the space. After an interruption, the next removal on the same node continues, and in a group
- * with locks on any node.
+ * Removes volumes. Without saferemove or on-volume-remove this is one commit of LVM. Otherwise the LV is renamed to
+ * del-NAME, so it is no longer a volume, and gets a tag with the node's name. Then the daemon calls `wipe`, which
+ * overwrites it with zeroes (by the array, if possible), discards it, or both. This needs no lock, as nobody else can
+ * get the space yet. Finally it calls `reap` under the lock to free the space. After an interruption, the next `wipe`
+ * on the same node continues, and in a group with locks on any node.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,11 +19,14 @@
 #include "lvm/layers/chain.h"
 #include "common-lvm/owner.h"
 #include "common-lvm/unfinished.h"
+#include "lvm/discard.h"
 #include "lvm/layers/replace.h"
 #include "lvm/layers/template.h"
 
 #define CLEAR_STEP (UINT64_C(256) << 20)
 #define REMOVING_TAG "storaged-removing/" /* + the node */
+/* The volume was removed without saferemove. Another storage on the group may be the one that wipes it. */
+#define DISCARD_ONLY_TAG "storaged-discard-only"
 
 /* Waits to keep the throughput below the limit. */
 static void keep_pace(const Lvm *l, const struct timespec *begin, uint64_t done)
@@ -54,8 +57,12 @@ static int zero_range(int fd, uint64_t at, uint64_t n, bool *is_punched)
 }
 
 /* -EBUSY: it is open, so another worker is wiping it. */
-static int zero_device(Lvm *l, const char *name, uint64_t *done, uint64_t total, struct storaged_error *err)
+static int wipe_device(Lvm *l, const char *name, bool zeroes, uint64_t *done, uint64_t total,
+                       struct storaged_error *err)
 {
+        const bool discards = l->discards_removed || !zeroes;
+        const uint64_t step = zeroes ? l->saferemove_step : CLEAR_STEP;
+        Discard discard;
         AUTO(closep) int fd = -EBADF;
         uint64_t bytes = 0, at = 0;
         bool is_punched = true;
@@ -65,16 +72,20 @@ static int zero_device(Lvm *l, const char *name, uint64_t *done, uint64_t total,
         (void) snprintf(path, sizeof(path), "/dev/%s/%s", l->vg, name);
         fd = open(path, O_WRONLY | O_EXCL | O_CLOEXEC);
         if (fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0)
-                return error_set(err, -errno, "storage \"%s\": cannot open %s to write zeroes: %s", l->storage, path,
-                                 strerror(errno));
+                return error_set(err, -errno, "storage \"%s\": cannot open %s: %m", l->storage, path);
+        discard_init(&discard, fd, 0, bytes);
         (void) clock_gettime(CLOCK_MONOTONIC, &begin);
         while (at < bytes) {
-                uint64_t n = bytes - at < l->saferemove_step ? bytes - at : l->saferemove_step;
-                int r = zero_range(fd, at, n, &is_punched);
+                uint64_t n = bytes - at < step ? bytes - at : step;
+                int r = zeroes ? zero_range(fd, at, n, &is_punched) : 0;
 
                 if (r < 0)
                         return error_set(err, r, "storage \"%s\": cannot write zeroes to %s at %llu: %s", l->storage,
                                          path, (unsigned long long) at, strerror(-r));
+                r = discards ? discard_up_to(&discard, at + n) : 0;
+                if (r < 0)
+                        return error_set(err, r, "storage \"%s\": cannot discard %s: %s", l->storage, path,
+                                         strerror(-r));
                 at += n;
                 *done += n;
                 if (l->host->progress(l->host->handle, *done, total) != 0)
@@ -82,8 +93,13 @@ static int zero_device(Lvm *l, const char *name, uint64_t *done, uint64_t total,
                                 err, -ECANCELED,
                                 "storage \"%s\": wiping %s was cancelled; the next removal on this node finishes it",
                                 l->storage, name);
-                keep_pace(l, &begin, at);
+                if (zeroes)
+                        keep_pace(l, &begin, at);
         }
+        if (!discard.is_supported)
+                l->host->log(l->host->handle, STORAGED_LOG_WARNING,
+                             "storage \"%s\": %s was not discarded, because its LUN does not support that", l->storage,
+                             path);
         return fsync(fd) < 0 ? error_set(err, -errno, "storage \"%s\": cannot write zeroes to %s: %s", l->storage, path,
                                          strerror(errno))
                              : 0;
@@ -95,18 +111,20 @@ int lvm_clear_from(Lvm *l, const char *name, uint64_t offset, struct storaged_er
         bool is_punched = true;
         char path[PATH_MAX];
         uint64_t bytes = 0;
+        Discard discard;
         int r = lvm_device_path(l, name, path, sizeof(path), err) ?: lvm_forget(l, name, err);
 
         if (r < 0)
                 return r;
         fd = open(path, O_WRONLY | O_CLOEXEC);
         r = fd < 0 || ioctl(fd, BLKGETSIZE64, &bytes) < 0 ? -errno : 0;
+        discard_init(&discard, fd, offset, bytes);
         for (uint64_t n; r == 0 && offset < bytes; offset += n) {
                 n = bytes - offset < CLEAR_STEP ? bytes - offset : CLEAR_STEP;
                 if (l->is_saferemove)
                         r = zero_range(fd, offset, n, &is_punched);
-                else if (ioctl(fd, BLKDISCARD, (uint64_t[2]) { offset, n }) < 0)
-                        break;                                   /* not every array can */
+                if (r == 0 && (l->discards_removed || !l->is_saferemove) && discard_up_to(&discard, offset + n) < 0)
+                        discard.is_supported = false;            /* the caller only depends on the zeroes */
                 (void) l->host->progress(l->host->handle, 0, 0); /* a sign of life */
         }
         if (r == 0 && fsync(fd) < 0)
@@ -139,9 +157,21 @@ static void removal_tag(const Lvm *l, char ret[static 160])
         (void) snprintf(ret, 160, REMOVING_TAG "%.100s", l->host->node);
 }
 
-/* Renames the LV, so that it is no longer a volume. `wipe` overwrites it later, without the storage's lock. */
+/* An interrupted removal on another node may have left its tag. Two nodes must never wipe the same LV. */
+static void drop_other_tags(const VgLv *lv, const char *own, StrBuf *options)
+{
+        for (const char *tag = lv ? strstr(lv->tags, REMOVING_TAG) : NULL; tag; tag = strstr(tag + 1, REMOVING_TAG)) {
+                size_t length = strcspn(tag, ",");
+
+                if (length != strlen(own) || strncmp(tag, own, length) != 0)
+                        strbuf_addf(options, " --deltag %.*s", (int) length, tag);
+        }
+}
+
+/* Renames the LV, so that it is no longer a volume. `wipe` clears it later, without the storage's lock. */
 static int free_safely(Lvm *l, const char *name, struct storaged_error *err)
 {
+        AUTO(strbuf_deinit) StrBuf options = STRBUF_INIT;
         char removed[LVM_NAME_MAX], tag[160];
         int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
@@ -150,16 +180,25 @@ static int free_safely(Lvm *l, const char *name, struct storaged_error *err)
         if (r < 0)
                 return r;
         removal_tag(l, tag);
-        r = lvm_cmd(&l->cmd, "mark a volume as removed", err, "lvchange -y --addtag %s %s/%s", tag, l->vg, name);
+        strbuf_addf(&options, "--addtag %s %s " DISCARD_ONLY_TAG, tag, l->is_saferemove ? "--deltag" : "--addtag");
+        drop_other_tags(vg_find(&l->state, name), tag, &options);
+        if (strbuf_error(&options) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = lvm_cmd(&l->cmd, "mark a volume as removed", err, "lvchange -y %s %s/%s", options.data, l->vg, name);
         if (r == 0)
                 r = lvm_cmd(&l->cmd, "rename a removed volume", err, "lvrename %s %s %s", l->vg, name, removed);
         vg_forget(&l->state);
         return r == 0 ? lvm_fault(l, "free.renamed", err) : r;
 }
 
+bool lvm_wipes_removed(const Lvm *l)
+{
+        return l->is_saferemove || l->discards_removed;
+}
+
 int lvm_discard(Lvm *l, const char *name, struct storaged_error *err)
 {
-        return l->is_saferemove ? free_safely(l, name, err) : lvm_remove(l, name, err);
+        return lvm_wipes_removed(l) ? free_safely(l, name, err) : lvm_remove(l, name, err);
 }
 
 /* --- the actions `wipe` and `reap` */
@@ -179,10 +218,12 @@ static int wipe_one(Lvm *l, const char *name, uint64_t *done, uint64_t total, st
 {
         enum LvmHold hold = LVM_NOT_HELD;
         struct storaged_error why = STORAGED_ERROR_INIT;
+        const VgLv *lv = vg_find(&l->state, name);
+        const bool zeroes = l->is_saferemove || !lv || !vg_has_tag(lv->tags, DISCARD_ONLY_TAG);
         int r = lvm_hold(l, name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, &why);
 
         if (r == 0)
-                r = zero_device(l, name, done, total, &why);
+                r = wipe_device(l, name, zeroes, done, total, &why);
         lvm_let_go(l, name, hold == LVM_NOT_HELD || r == -EBUSY ? LVM_NOT_HELD : LVM_HELD_NOW);
         if (r == -EBUSY || r == -ENOENT)
                 return 1;
@@ -239,7 +280,7 @@ int lvm_reap(Lvm *l, const char *volumes, struct storaged_error *err)
                 if (!lv || !is_removed(l, lv))
                         continue; /* another removal has done it */
                 /*
-                 * If LVM is configured for it, this also frees the space on the array. The content is already zeroes.
+                 * If LVM is configured for it, this also frees the space on the array. The content is already wiped.
                  */
                 r = lvm_cmd(&l->cmd, "free the space of a removed volume", err, "lvremove -y -f %s/%s", l->vg, name);
                 vg_forget(&l->state);

@@ -159,7 +159,7 @@ static int make_target(Lvm *l, const struct storaged_import_spec *spec, STORAGED
 static int end_import(Lvm *l, const char *name, int r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        bool is_zeroed = r < 0 && l->is_saferemove && lvm_clear_from(l, name, 0, &why) == 0;
+        bool is_wiped = r < 0 && lvm_wipes_removed(l) && lvm_clear_from(l, name, 0, &why) == 0;
         int locked = lvm_lock(l, r == 0 ? err : &why);
 
         if (r == 0)
@@ -169,7 +169,7 @@ static int end_import(Lvm *l, const char *name, int r, struct storaged_error *er
         if (r == 0)
                 r = unfinished_end(l, name, err);
         if (r < 0 && locked == 0) /* if this fails, its tag marks it as unfinished; report the first error */
-                (void) (is_zeroed ? lvm_remove : lvm_discard)(l, name, &why);
+                (void) (is_wiped ? lvm_remove : lvm_discard)(l, name, &why);
         lvm_unlock(l);
         return r;
 }

@@ -100,6 +100,7 @@
 #include "core/volume/migrate.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
+#include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
 #include "wire/json.h"
 
@@ -138,6 +139,7 @@ static const Duty *const duties[] = {
         &snapshot_duty,         /* core/snapshot/settle.c */
         &checkpoints_duty,      /* core/guest/checkpoints.c */
         &removal_duty,          /* core/volume/removal.c */
+        &wipe_leftovers_duty,   /* core/volume/wipe-leftovers.c */
         &rename_duty,           /* core/guest/renamed.c */
         &rollback_duty,         /* core/snapshot/rollback.c */
         &hook_events_duty,      /* core/hook/event.c */

@@ -446,7 +446,7 @@ def zeroing():
         with daemon():
             assert not [r for r in get("/nodes/n1/storage/san/content") if r["vmid"] == 110], point
             pvesm("free", made("alloc", "san", "111", "", "4M"))
-        assert not any(n.startswith("del-") for n, in lvs("lv_name")), point
+            wait(f"the removal to be finished after {point}", lambda: not any(n.startswith("del-") for n, in lvs("lv_name")))
     tell("kill -9 in a removal: nobody sees the volume, and the next removal finishes it")
 
 

@@ -61,7 +61,7 @@ static int purge(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *
         if (!lv || !layer_is_of(lv, vol->name))
                 return 0;
         r = lvm_refuse_open(l, name, err) ?: lvm_before(l, "replace.purge", err);
-        if (r == 0 && !l->is_saferemove)
+        if (r == 0 && !lvm_wipes_removed(l))
                 (void) lvm_clear_from(l, name, 0, NULL); /* it is not active after a reboot */
         return r ?: lvm_discard(l, name, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 }

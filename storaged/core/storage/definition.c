@@ -22,6 +22,7 @@
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
+#include "core/storage/discard.h"
 #include "core/storage/draining.h"
 #include "core/storage/group.h"
 #include "core/storage/preflight.h"
@@ -31,6 +32,7 @@
 #include "core/storage/storage.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/on-remove.h"
 
 #define LOCK_NAME "file-storage_cfg"
 #define ANNOUNCED_WAIT_USEC (180 * USEC_PER_SEC) /* longer than the lock of a program that has died */
@@ -296,11 +298,18 @@ static int with_secrets(Job *j, Edit *e, int (*run)(Core *c, void *data, struct 
 /* These properties don't change which data a node reaches. A change of any other property might. */
 static bool edit_may_lead_elsewhere(const Edit *e)
 {
-        static const char *const harmless[] = {
-                "content", "content-dirs",  "prune-backups", "max-protected-backups", "bwlimit",
-                "format",  "preallocation", "saferemove",    "saferemove_throughput", "snapshot-as-volume-chain",
-                NULL
-        };
+        static const char *const harmless[] = { "content",
+                                                "content-dirs",
+                                                "prune-backups",
+                                                "max-protected-backups",
+                                                "bwlimit",
+                                                "format",
+                                                "preallocation",
+                                                "saferemove",
+                                                "saferemove_throughput",
+                                                "snapshot-as-volume-chain",
+                                                ON_REMOVE_PROPERTY,
+                                                NULL };
         StrList words = STRLIST_INIT;
         bool is_harmless = true;
 
@@ -404,6 +413,8 @@ static int check(Job *j, Edit *e, struct storaged_error *err)
         const bool has_plugin = s && s->type && s->type->has_plugin;
         int r = has_plugin ? check_by_plugin(j, e, s, err) : 0;
 
+        if (r >= 0 && has_plugin && pairs_get(&e->pairs, ON_REMOVE_PROPERTY))
+                r = job_check_discard(j, s, err);
         if (r >= 0)
                 r = announce(j, e, s, err);
         if (r >= 0 && e->secrets.n > 0)

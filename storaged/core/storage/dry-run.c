@@ -20,6 +20,7 @@
 #include "core/storage/identity.h"
 #include "core/storage/sharing.h"
 #include "core/storage/storage.h"
+#include "core/storage/discard.h"
 #include "core/storage/dry-run-result.h"
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
@@ -375,6 +376,8 @@ static int dry_run_job(Job *j, void *data, json_object **ret, struct storaged_er
 
         if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
                 r = check_sharing(j, t, err);
+        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
+                r = take_error(t, job_check_discard(j, t->storage, err), err);
         if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
                 r = check_by_event(j, t, err);
         if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))

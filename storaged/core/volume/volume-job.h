@@ -125,6 +125,8 @@ void volume_job_on_progress(void *userdata, uint64_t done, uint64_t total);
 int volume_job_on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err);
 /* volume-wipe.c: zeroes a volume that was removed, if its storage wants that. True: it does, and will end the job. */
 bool volume_wipe_begin(VolumeJob *j);
+/* The job has failed: if it was a removal, what it has left is wiped later. */
+void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *err);
 /* volume-merge.c: answers a worker that returns the lock, or has returned it. */
 int volume_merge_answer(VolumeJob *v, enum worker_question question, struct storaged_error *err);
 /* Its worker has ended. */

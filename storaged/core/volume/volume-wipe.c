@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * saferemove: a removed volume is zeroed before its space is given to another guest. That takes as long as writing a
- * whole disk, so it is done without the storage's lock: the plugin's `free` only takes the name away, under the lock;
- * then the action `wipe` zeroes what this node has removed and returns its names; then the action `reap` frees the
- * space, under the lock again. After a crash in between there are hidden volumes that still take space; the next
- * removal on this node finishes them.
+ * With saferemove, a removed volume is zeroed before its space is given to another guest; with on-volume-remove, it is
+ * discarded. That can take as long as writing a whole disk, so it is done without the storage's lock: the plugin's
+ * `free` only takes the name away, under the lock; then the action `wipe` clears what this node has removed and returns
+ * its names; then the action `reap` frees the space, under the lock again. After a crash in between there are hidden
+ * volumes that still take space; wipe-leftovers.c or the next removal on this node finishes them.
  *
  * Likewise, the action `purge` of RBD deletes the data of a removed volume without the lock.
  */
@@ -14,9 +14,8 @@
 #include "cluster/lock.h"
 #include "core/config/traits.h"
 #include "core/job/task.h"
+#include "core/volume/wipe-leftovers.h"
 #include "wire/json.h"
-
-#define REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
 
 /* `key` may be NULL. */
 static int run(VolumeJob *j, const char *action, const char *key, const char *value, uint64_t timeout_usec,
@@ -60,7 +59,7 @@ static void reap(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (run(j, "reap", "volumes", json_get_string(j->args, "wiped"), REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
+        if (run(j, "reap", "volumes", json_get_string(j->args, "wiped"), WIPE_REAP_TIMEOUT_USEC, on_reaped, &err) < 0)
                 volume_job_end(j, NULL, &err);
 }
 
@@ -110,14 +109,20 @@ static bool removes_data(const VolumeJob *j)
                (j->op == &volume_ops[VOLUME_STEP_CHAIN] && (str_eq(step, "drop") || str_eq(step, "purge")));
 }
 
+void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *err)
+{
+        if (err->code != -ECANCELED && removes_data(j) && wipe_is_wanted(config_find(j->core->config, j->storage)))
+                wipe_leftovers_soon(j->core);
+}
+
 bool volume_wipe_begin(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(j->core->config, j->storage);
-        const char *value = s ? storage_config_get(s, "saferemove") : NULL;
+        const char *verb = s && str_eq(storage_config_get(s, "saferemove"), "1") ? "zeroing" : "discarding";
         bool purges = j->op == &volume_ops[VOLUME_FREE] && storage_has_follow_ups(s);
 
-        if (!purges && (!removes_data(j) || !value || !str_eq(value, "1") || !type_find_action(s->type, "wipe")))
+        if (!purges && (!removes_data(j) || !wipe_is_wanted(s)))
                 return false;
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);
@@ -126,10 +131,10 @@ bool volume_wipe_begin(VolumeJob *j)
                         volume_job_end(j, NULL, &err);
                 return true;
         }
-        if (j->task)
-                task_log(j->task, "%s:%s%s", j->storage, j->volname,
-                         j->op == &volume_ops[VOLUME_FREE] ? " is removed; zeroing its data"
-                                                           : ": zeroing the freed space");
+        if (j->task && j->op == &volume_ops[VOLUME_FREE])
+                task_log(j->task, "%s:%s is removed; %s its data", j->storage, j->volname, verb);
+        else if (j->task)
+                task_log(j->task, "%s:%s: %s the freed space", j->storage, j->volname, verb);
         if (run(j, "wipe", NULL, NULL, 0, on_wiped, &err) < 0)
                 volume_job_end(j, NULL, &err);
         return true;

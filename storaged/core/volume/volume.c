@@ -25,6 +25,7 @@
 #include "core/storage/twins.h"
 #include "core/nodes/stream.h"
 #include "core/volume/activation.h"
+#include "core/volume/wipe-leftovers.h"
 #include "core/config/guest-files.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -104,6 +105,8 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
                 storage_touch(j->core, j->storage);
         if (!err)
                 job_report(j, result);
+        else
+                volume_wipe_note_failure(j, err);
         j->lock = cluster_lock_release(j->lock); /* before the answer: the caller may continue at once */
         call_lock_deinit(&j->moment);
         j->hold = hold_free(j->hold);
@@ -231,13 +234,6 @@ int volume_job_on_ask(void *userdata, enum worker_question question, json_object
 
 /* --- the steps */
 
-static bool has_flag(const StorageConfig *s, const char *property)
-{
-        const char *value = storage_config_get(s, property);
-
-        return value && str_eq(value, "1");
-}
-
 /* Its worker must not activate the storage first: that finishes some of them unreported, even in a dry run. */
 static bool repairs_removals(const VolumeJob *j, const StorageConfig *s)
 {
@@ -249,7 +245,7 @@ static bool job_is_long(const VolumeJob *j, const StorageConfig *s)
 {
         const char *preallocation = storage_config_get(s, "preallocation");
 
-        if ((j->op == &volume_ops[VOLUME_FREE] && has_flag(s, "saferemove")) || repairs_removals(j, s))
+        if ((j->op == &volume_ops[VOLUME_FREE] && wipe_is_wanted(s)) || repairs_removals(j, s))
                 return true;
         return volume_op_has(j->op, OP_LONG) || (j->op == &volume_ops[VOLUME_ALLOC] && preallocation &&
                                                  (str_eq(preallocation, "full") || str_eq(preallocation, "falloc")));

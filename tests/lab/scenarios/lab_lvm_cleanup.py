@@ -46,6 +46,61 @@ class Cleanup(ThinCase):
         self.wait_resumed(device)
         self.assertNotIn("VOLUME_SUSPENDED", self.on(1, "pvesm doctor", timeout=PATIENCE)[1])
 
+    def on_array(self):
+        """The MiB that the array has allocated for the LUN."""
+        return os.stat(san.backing(self.lab, 1)).st_blocks * 512 / MIB
+
+    def set_until_the_end(self, key, value):
+        self.sh(f"pvesm set ibm --{key} {value}")
+        self.addCleanup(self.sh, f"pvesm set ibm --delete {key}")
+
+    def write(self, volume):
+        form = "qcow2" if volume.endswith(".qcow2") else "raw"
+        self.sh(f"pvesm activate {volume}; qemu-io -f {form} -t none -c 'write 0 16M' $(pvesm path {volume}); pvesm deactivate {volume}")
+
+    def written_volume(self, vmid):
+        volume = self.alloc(1, vmid, "16M")
+        self.write(volume)
+        return volume
+
+    def freed_by(self, command):
+        before = self.on_array()
+        self.sh(command)
+        return before - self.on_array()
+
+    def test_discard_returns_a_removed_volume_to_the_array(self):
+        self.set_until_the_end("on-volume-remove", "discard=0")
+        self.assertLess(self.freed_by(f"pvesm free {self.written_volume(110)}"), 1)
+        self.sh("pvesm set ibm --on-volume-remove discard=1")
+        self.assertGreater(self.freed_by(f"pvesm free {self.written_volume(111)}"), 15)
+        self.set_until_the_end("saferemove", 1)
+        self.assertGreater(self.freed_by(f"pvesm free {self.written_volume(112)}"), 15)
+        self.assertEqual(self.lv_sizes(), {})
+
+    def test_discard_returns_snapshots_to_the_array(self):
+        self.set_until_the_end("on-volume-remove", "discard=1")
+        self.set_until_the_end("snapshot-as-volume-chain", 1)
+        volume = self.written_volume(113)
+        for name in "one", "two":
+            self.sh(f"pvesm snapshot add {volume} {name}")
+            self.write(volume)
+        self.assertGreater(self.freed_by(f"pvesm snapshot remove {volume} one"), 15)
+        self.assertGreater(self.freed_by(f"pvesm free {volume}"), 30)
+        self.assertEqual(self.lv_sizes(), {})
+
+    def test_discard_holds_no_lock_and_is_finished_after_a_crash(self):
+        self.set_until_the_end("on-volume-remove", "discard=1")
+        volume = self.written_volume(114)
+        self.restart(1, "lvm.wipe.before=stop")
+        self.sh(f"setsid pvesm free {volume} > /dev/null 2>&1 < /dev/null & until grep -q del-vm-114 /etc/lvm/backup/ibm; do sleep 1; done")
+        other = self.alloc(1, 115)
+        self.assertIn("del-vm-114-disk-0", self.lv_sizes())
+        before = self.on_array()
+        self.restart(1)
+        wait_until(lambda: "del-vm-114-disk-0" not in self.lv_sizes(), "the removal is finished", PATIENCE, 3)
+        self.assertGreater(before - self.on_array(), 15)
+        self.free(1, other)
+
 
 if __name__ == "__main__":
     main()

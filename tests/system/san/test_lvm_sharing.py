@@ -63,6 +63,19 @@ class OneNode(DaemonTest):
         self.assertEqual(list(self.d.post("/storage", dry_run=1, type="lvm", vgname="ibm", shared=0)["errors"]), ["shared"])
         self.assertNotIn("locking", self.d.post("/storage", dry_run=1, type="lvm", vgname="plain"))
 
+    def test_the_settings_for_removals(self):
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain")
+        accepted = {"on-volume-remove": ("discard=1", "discard=off,"),
+                    "saferemove_throughput": ("0", "-0k", "-10485760", "9" * 30 + "G", "1.5G", "10MB")}
+        refused = {"on-volume-remove": (",", "discard", "discard=2", "zero=1", "discard=1,discard=1"),
+                   "saferemove_throughput": ("-", "inf", "--1", "1X")}
+        for key, values in accepted.items():
+            for value in values:
+                self.d.pvesm("set", "plain", f"--{key}={value}")
+                self.assertEqual(self.d.get("/storage/plain")[key], value)
+            for value in refused[key]:
+                self.refused(self.d.request("PUT", "/storage/plain", {key: value}), 400, key)
+
     def test_doctor_reports_an_old_section(self):
         self.write_config("lvm: ibm\n\tvgname ibm\n\nlvm: plain\n\tvgname plain\n")
         row, = wait_until(lambda: findings(self.d, "STORAGE_NOT_SHARED"), "the doctor reports it")

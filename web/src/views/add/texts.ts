@@ -228,6 +228,12 @@ export const labels = catalogue({
     'Знімки як окремі томи',
   ],
   base: ['iSCSI LUN of the group', 'iSCSI-LUN der Gruppe', '卷组所在的 iSCSI LUN', 'LUN iSCSI цієї групи'],
+  'on-volume-remove': [
+    'When a volume is removed (discard=1)',
+    'Beim Entfernen eines Volumes (discard=1)',
+    '移除卷时的操作 (discard=1)',
+    'Під час вилучення тому (discard=1)',
+  ],
   saferemove: [
     'Overwrite removed volumes with zeroes',
     'Entfernte Volumes mit Nullen überschreiben',

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Finishes the zeroing or discarding of removed volumes (volume-wipe.c) after an interruption. */
+#include "core/config/config.h"
+#include "core/job/duty.h"
+
+#define WIPE_REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
+
+/* Whether the storage zeroes or discards a removed volume before it frees the space. `s` may be NULL. */
+bool wipe_is_wanted(const StorageConfig *s);
+/* A removal has failed, so it may have left a volume to wipe. */
+void wipe_leftovers_soon(Core *c);
+
+extern const Duty wipe_leftovers_duty;
