@@ -29,6 +29,9 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
+/* Proxmox VE waits only 10 s for a guest's lock, so we must not keep it while somebody else has the storage's. */
+#define WAIT_UNDER_GUEST_LOCK_USEC USEC_PER_SEC
+
 typedef struct Loan {
         Job *job;
         const char *volid, *volname;
@@ -95,11 +98,24 @@ static int check_lease(Loan *l)
         return 0;
 }
 
+/* Hangs for as long as the LUNs do, so no lock must be held. */
+static int await_luns(Loan *l)
+{
+        return job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
+}
+
+static int lock_storage(Loan *l, uint64_t wait_usec)
+{
+        return job_lock_volume(l->job, l->volid, LOCK_STORAGE, wait_usec, &l->lock, l->err);
+}
+
 static int lock(Loan *l)
 {
-        int r = job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
+        int r = await_luns(l);
 
-        return r ?: job_lock_volume(l->job, l->volid, LOCK_STORAGE, LOCK_WAIT_USEC, &l->lock, l->err) ?: check_lease(l);
+        if (r >= 0)
+                r = lock_storage(l, LOCK_WAIT_USEC);
+        return r < 0 ? r : check_lease(l);
 }
 
 static int act(Loan *l, const char *name, const char *key, const char *value, json_object **ret)
@@ -242,19 +258,34 @@ static int lock_guest(Loan *l, const Guest *owner, int *ret_fd)
         return r;
 }
 
-/* The guest's lock comes before the storage's, as in Proxmox VE. It also keeps a hot plug away. */
+/*
+ * Takes the guest's lock, which keeps a hot plug away, and then the storage's, in the same order as Proxmox VE.
+ * -EAGAIN: the storage's lock is taken; the caller releases the guest's, and its duty tries again later.
+ */
+static int lock_with_guest(Loan *l, const Guest *owner, int *ret_fd)
+{
+        int r = await_luns(l);
+
+        if (r >= 0)
+                r = lock_guest(l, owner, ret_fd);
+        if (r < 0)
+                return r;
+        r = lock_storage(l, WAIT_UNDER_GUEST_LOCK_USEC);
+        if (r == -ETIMEDOUT)
+                return -EAGAIN;
+        return r < 0 ? r : check_lease(l);
+}
+
 static int trim(Loan *l)
 {
         const Need *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
         const Guest *owner = l->guest ?: inventory_find_configured(&l->guests, l->volid, NULL);
         AUTO(closep) int config_lock = -EBADF;
-        int r = 0;
+        int r;
 
         if (l->guest && (!drive || !drive->node_name || l->guest->lock || is_libvirt(l)))
                 return -EAGAIN;
-        if (owner)
-                r = lock_guest(l, owner, &config_lock);
-        r = r ?: lock(l);
+        r = owner ? lock_with_guest(l, owner, &config_lock) : lock(l);
         if (r < 0)
                 return r;
         r = act(l, "thin-trim", NULL, NULL, NULL);
@@ -387,7 +418,7 @@ static int trim_surplus(Loan *l, const ThinPace *pace)
         if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||
             !(is_libvirt(l) ? drive->slot : drive->node_name))
                 return -EAGAIN;
-        r = lock_guest(l, l->guest, &config_lock) ?: lock(l);
+        r = lock_with_guest(l, l->guest, &config_lock);
         r = r ?: check_no_record(l) ?: find_cut(l, drive, pace);
         if (r < 0 || l->cut == 0)
                 return r;

@@ -435,6 +435,21 @@ class Proxmox(RoomCase):
         self.wait_returned()
         self.assertLess(self.mib(self.thin), 256)
 
+    def test_the_guest_stays_unlocked_while_another_task_has_the_storage(self):
+        conf, lock = f"/etc/pve/nodes/n1/qemu-server/{self.vmid}.conf", f"/run/lock/qemu-server/lock-{self.vmid}.conf"
+        busy = "/etc/pve/priv/lock/storage-ibm"
+        self.sh(f"pvesm set ibm --shared 1; mkdir -p $(dirname {conf} {lock} {busy}); echo 'virtio0: {self.thin}' > {conf}")
+        self.addCleanup(self.sh, f"rm -f {conf}; pvesm set ibm --shared 0")
+        self.job(512, ("activate_volumes", [self.thin]), ("run_job", f"until mkdir {busy} 2> /dev/null; do sleep 1; done"))
+        try:
+            self.sh(f"while flock -n {lock} true; do sleep 0.1; done")  # storaged tries to take the room back
+            self.sh(f"flock -w 10 {lock} true")  # as long as Proxmox VE waits
+            self.assertGreater(self.mib(self.thin), 512)
+        finally:
+            self.sh(f"rmdir {busy}")
+        self.wait_returned()
+        self.assertLess(self.mib(self.thin), 256)
+
     def test_a_running_guest_returns_it_too_and_survives_a_kill(self):
         self.restart(1, "loan.paused=kill")
         guest = self.borrow_under_guest()
