@@ -34,6 +34,7 @@
 #include "lvm/locks/dlm.h"
 #include "lvm/locks/lock-daemons.h"
 #include "lvm/locks/locks.h"
+#include "lvm/reach.h"
 #include "lvm/room.h"
 #include "lvm/thin.h"
 #include "wire/json-rows.h"
@@ -401,6 +402,8 @@ static int sharing(Act *a)
                 if (vg_is_shared(&v) && !h.uses_lockd)
                         json_object_object_add(a->answer, "host-problem",
                                                json_object_new_string("LVM's configuration lacks use_lvmlockd = 1"));
+                if (reach_describe(a->vg, &v, a->answer) < 0)
+                        r = error_set(a->err, -ENOMEM, "out of memory");
         }
         vg_deinit(&v);
         return r;
@@ -732,7 +735,7 @@ const struct storaged_action lvm_actions[] = {
         { "guard", "Limit this node's LVM to the disks of its own volume groups.", SLOW, guard_params },
         { "lock-check", "Check whether a lock manager can be used on this node.", READ | SERIES, p_locking },
         { "vg-info", "Show a volume group, and its volumes that are active on this node.", READ | SLOW | SERIES, p_vg },
-        { "sharing", "Tell whether nodes share a volume group through locks.", READ | SERIES, p_vg },
+        { "sharing", "Tell whether nodes share a volume group, by its locks and its LUNs.", READ | SERIES, p_vg },
         { "check-discard", "Check that all devices of a volume group support discard.", READ | SERIES, p_vg },
         { "host-setup", "Let this node's own LVM use volume groups with locks.", SERIES, p_none },
         { "vg-create", "Create a volume group on an empty LUN.", SLOW | SERIES, p_create },

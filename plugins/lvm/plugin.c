@@ -249,18 +249,23 @@ static int find_unshared(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
+/* Claims no protection: whether leases guard the volumes depends on the guests' manager, which the daemon checks. */
 static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
 {
-        char summary[512], action[320] = "activate its volumes and change the group only through storaged";
+        char summary[512], action[384];
         struct storaged_finding f = {
                 .size = sizeof(f), .code = "VG_NOT_SHARED", .severity = "info", .summary = summary, .action = action
         };
 
         (void) snprintf(summary, sizeof(summary),
-                        "volume group %s has no lock manager: storaged's leases keep two nodes from activating the "
-                        "same volume, but LVM's own commands bypass them",
+                        "volume group %s has no lock manager, so LVM lets every node that sees it activate its volumes",
                         l->vg);
-        if (!l->is_shared)
+        if (l->is_shared)
+                (void) snprintf(action, sizeof(action),
+                                "activate its volumes and change the group only through storaged; Proxmox VE does that "
+                                "only if the storage is managed (`pvesm manage %s`)",
+                                l->storage);
+        else
                 (void) snprintf(action, sizeof(action), "if several nodes see the LUN, run `pvesm set %s --shared 1`",
                                 l->storage);
         return fn(userdata, &f);

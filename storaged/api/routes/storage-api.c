@@ -240,7 +240,7 @@ const Route storage_routes[] = {
           .description = "Adds a storage. All properties of its type are accepted, too.", .handler = define_storage },
         { "POST", "/storage/{storage}/announce", announce_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_ROOT,
           .description =
-                  "For the plugin: Proxmox VE is adding this storage. One with locks or thin disks becomes managed.",
+                  "For the plugin: Proxmox VE is adding this storage. One on a SAN or with thin disks becomes managed.",
           .handler = add_storage },
         { "GET", "/storage/{storage}", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition.", .handler = get_storage },

@@ -49,13 +49,14 @@ typedef struct Edit {
         VEC(char *) former;   /* the files that the new secrets replaced; NULL: there was none */
         StrList remove;
         bool has_remove, is_forced;
-        StrList late;       /* properties that take effect at the next mount */
-        Fence fence;        /* for changing the secrets */
-        char *text;         /* the new storage.cfg */
-        Config *after;      /* the same, parsed */
-        json_object *proof; /* what the nodes answered; NULL: they were not asked */
-        Sharing sharing;    /* all zero: the nodes were not asked */
-        Defining defining;  /* all zero until the event was sent */
+        StrList late;           /* properties that take effect at the next mount */
+        Fence fence;            /* for changing the secrets */
+        char *text;             /* the new storage.cfg */
+        Config *after;          /* the same, parsed */
+        json_object *proof;     /* what the nodes answered; NULL: they were not asked */
+        Sharing sharing;        /* all zero: the nodes were not asked */
+        bool is_partly_reached; /* its LUNs make the new storage shared, although one of its nodes can't see them */
+        Defining defining;      /* all zero until the event was sent */
 } Edit;
 
 static void free_wiped(char *text)
@@ -220,7 +221,10 @@ static int settle_sharing(Job *j, Edit *e, struct storaged_error *err)
                 return r;
         if (edit_touches(e, "shared"))
                 return e->sharing.locking[0] ? sharing_refuse(&e->sharing, e->id, err) : 0;
-        return e->kind == EDIT_UPDATE ? 0 : make_shared(e, err);
+        if (e->kind == EDIT_UPDATE)
+                return 0;
+        e->is_partly_reached = e->sharing.unreached[0] != '\0';
+        return make_shared(e, err);
 }
 
 /* --- secrets */
@@ -328,6 +332,8 @@ static int prove(Job *j, Edit *e, const StorageConfig *s, struct storaged_error 
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
+        if (e->is_partly_reached) /* a warning is enough: the other nodes have compared the LUNs already */
+                return 0;
         if (s->is_disabled || e->is_forced || (e->kind == EDIT_UPDATE && !edit_may_lead_elsewhere(e)) ||
             !preflight_is_needed(e->core, s))
                 return 0;
@@ -459,12 +465,24 @@ static void warn_of_twins(const Edit *e, json_object *list)
         }
 }
 
+static void warn_of_unreached(const Edit *e, json_object *list)
+{
+        AUTO(freep) char *text = NULL;
+
+        if (e->is_partly_reached &&
+            str_printf(&text,
+                       "storage '%s' is shared, but node '%s' does not reach it: map its LUNs there, or set 'nodes'",
+                       e->id, e->sharing.unreached) >= 0)
+                (void) json_push(list, json_object_new_string(text));
+}
+
 /* What the administrator should know about a change that was made. */
 static void edit_add_warnings(const Edit *e, json_object *data)
 {
         AUTO_JSON *list = json_object_new_array();
 
         warn_of_twins(e, list);
+        warn_of_unreached(e, list);
         if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)
                 (void) json_object_array_add(list, json_object_new_string(e->sharing.warning));
         for (size_t i = 0; list && i < e->defining.warnings.n; i++)
@@ -604,6 +622,7 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
         r = job_ask_sharing(j, s, &e->sharing, err);
         if (r < 0 || !(e->sharing.is_meant || storage_is_thin(s)))
                 return r;
+        e->is_partly_reached = e->sharing.unreached[0] != '\0';
         if (!s->is_shared && (e->sharing.is_meant || e->sharing.is_reached_twice))
                 r = make_shared(e, err);
         if (r >= 0)

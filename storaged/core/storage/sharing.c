@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A storage without `shared` has its locks and leases on each node, and Proxmox VE migrates its disks by copying them.
- * Both are wrong for data that several nodes reach. Locks prove that it is meant to be shared; the same id on two nodes
- * is only worth a warning, since a clone of a node has that, too.
+ * Both are wrong for data that several nodes reach. Locks prove that it is meant to be shared. So does the
+ * same id on the same LUNs on two nodes, and a LUN on a SAN counts even before a second node sees it. The same id
+ * alone is only worth a warning, since a clone of a node has that, too.
  */
 #include "core/storage/sharing.h"
 
@@ -55,15 +56,60 @@ int job_act_on_nodes_of(Job *j, const StorageConfig *s, const char *node, const 
         return ret->n > 0 && r != -ECANCELED ? 0 : r;
 }
 
-/* An earlier node with the same id, or NULL. */
+enum likeness {
+        LIKENESS_UNKNOWN, /* one of the nodes has not answered */
+        LIKENESS_DIFFERENT,
+        LIKENESS_SAME_ID, /* the LUNs are not known on both nodes */
+        LIKENESS_SAME_LUNS,
+};
+
+static enum likeness compare(const NodeAnswer *a, const NodeAnswer *b)
+{
+        const char *id_a = json_get_string(a->data, "id"), *id_b = json_get_string(b->data, "id");
+        const char *luns_a = json_get_string(a->data, "luns"), *luns_b = json_get_string(b->data, "luns");
+
+        if (!id_a || !id_a[0] || !id_b || !id_b[0])
+                return LIKENESS_UNKNOWN;
+        if (!str_eq(id_a, id_b))
+                return LIKENESS_DIFFERENT;
+        if (!luns_a || !luns_b)
+                return LIKENESS_SAME_ID;
+        return str_eq(luns_a, luns_b) ? LIKENESS_SAME_LUNS : LIKENESS_DIFFERENT;
+}
+
+/* An earlier node that seems to reach the same data, or NULL. */
 static const NodeAnswer *find_same(const Answers *answers, const NodeAnswer *a)
 {
-        const char *id = json_get_string(a->data, "id");
-
-        for (const NodeAnswer *other = answers->items; id && *id && other < a; other++)
-                if (str_eq(json_get_string(other->data, "id"), id))
+        for (const NodeAnswer *other = answers->items; other < a; other++)
+                if (compare(other, a) == LIKENESS_SAME_ID || compare(other, a) == LIKENESS_SAME_LUNS)
                         return other;
         return NULL;
+}
+
+/* False as soon as two nodes have different data under the storage's name: each must keep its own. */
+static bool is_on_shared_luns(const Answers *answers)
+{
+        bool is_shared = false;
+
+        for (size_t i = 0; i < answers->n; i++) {
+                is_shared |= json_get_bool(answers->items[i].data, "san", false);
+                for (size_t k = 0; k < i; k++) {
+                        enum likeness likeness = compare(&answers->items[k], &answers->items[i]);
+
+                        if (likeness == LIKENESS_DIFFERENT)
+                                return false;
+                        is_shared |= likeness == LIKENESS_SAME_LUNS;
+                }
+        }
+        return is_shared;
+}
+
+static const char *find_unreached(const Answers *answers)
+{
+        for (size_t i = 0; i < answers->n; i++)
+                if (!answers->items[i].data)
+                        return answers->items[i].node;
+        return "";
 }
 
 void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
@@ -85,6 +131,10 @@ void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
                                         "data: simultaneous changes can destroy it. Run `pvesm set %.100s --shared 1`, "
                                         "or limit it to one node",
                                         storage, same->node, a->node, storage);
+        }
+        if (!s.is_meant && is_on_shared_luns(answers)) {
+                s.is_meant = true;
+                (void) snprintf(s.unreached, sizeof(s.unreached), "%s", find_unreached(answers));
         }
         if (!s.is_known)
                 (void) snprintf(s.warning, sizeof(s.warning),

@@ -10,9 +10,10 @@
 
 typedef struct Sharing {
         bool is_known;         /* at least one node has reached the storage */
-        bool is_reached_twice; /* two nodes see the same id */
-        bool is_meant;         /* it has locks, or was made for several nodes */
+        bool is_reached_twice; /* two nodes see the same id, and not on different LUNs */
+        bool is_meant;         /* it has locks, was made for several nodes, or is on LUNs that nodes can share */
         char locking[32];      /* the lock manager through which nodes share it; "": none */
+        char unreached[256];   /* if only its LUNs make it shared: a node that could not see it; or "" */
         char warning[512];     /* for a storage without `shared` and without locks; or "" */
 } Sharing;
 

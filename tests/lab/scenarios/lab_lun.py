@@ -264,7 +264,7 @@ while usable() != 4:
 
     def looking_makes_no_events(self, number, wwid):
         """A device that was open for writing is looked at again by udev when it is closed, and its links go for a moment."""
-        self.must(1, "pvesm add lvm marked --vgname vgmark && pvesm lun list --fresh && pvesm list marked", timeout=60)
+        self.must(1, "pvesm add lvm marked --vgname vgmark --shared 0 && pvesm lun list --fresh && pvesm list marked", timeout=60)
         self.addCleanup(self.on, 1, "pvesm remove marked")
         closed = lambda script: self.must(1, "cat > /run/look && /share/node/closed-after-writing sh -e /run/look", stdin=script.encode(), timeout=240).split()
         path = self.row(wwid)["nodes"]["n1"]["paths"][0]["dev"]

@@ -16,7 +16,7 @@ class Cleanup(ThinCase):
 
     def setUp(self):
         if self.on(1, "grep -q 'lvm: ibm' /etc/pve/storage.cfg")[0] != 0:
-            self.sh(f"vgcreate -q ibm {san.device(1)}; pvesm add lvm ibm --vgname ibm --shared 1")
+            self.sh(f"vgcreate -q ibm {san.device(1)}; pvesm add lvm ibm --vgname ibm")
 
     def sh(self, script):
         return self.run_on(1, script)
@@ -30,6 +30,9 @@ class Cleanup(ThinCase):
 
     def wait_resumed(self, device):
         wait_until(lambda: self.sh(f"dmsetup info -c --noheadings -o suspended {device}") == "Active", f"{device} is resumed", PATIENCE, 1)
+
+    def test_a_group_of_plain_vgcreate_is_shared_from_the_first_node(self):
+        self.assertRegex(self.sh("pvesm show ibm"), r"shared: +1")
 
     def test_a_device_that_was_suspended_before_the_commit_keeps_its_size(self):
         volume, device = self.active_volume(100)

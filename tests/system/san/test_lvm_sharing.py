@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A storage on a volume group with locks is shared. Real LVM and lvmlockd; all nodes see the same disks."""
+"""A storage on a volume group with locks, or on disks that two nodes see, is shared. Real LVM and lvmlockd; all nodes see the same disks."""
 import os
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
@@ -31,7 +32,8 @@ class OneNode(DaemonTest):
 
     def setUp(self):
         super().setUp()
-        self.start_daemon(env=make_groups(self).env)
+        self.lockd = make_groups(self)
+        self.start_daemon(env=self.lockd.env)
 
     def test_doctor_names_the_risk_of_a_lock_manager(self):
         self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm")
@@ -76,6 +78,20 @@ class OneNode(DaemonTest):
             for value in refused[key]:
                 self.refused(self.d.request("PUT", "/storage/plain", {key: value}), 400, key)
 
+    def test_discard_is_refused_if_a_device_lacks_it(self):
+        os.mkdir("/run/ramfs")
+        subprocess.run(["mount", "-t", "ramfs", "none", "/run/ramfs"], check=True)  # its files can't have holes punched
+        os.symlink("/run/ramfs/disk", f"{self.lockd.dir}/disk{len(self.lockd.loops)}")
+        unable = self.lockd.disk(16)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--on-volume-remove", "discard=1")
+        self.lockd.lvm("vgextend", "-qq", "plain", unable)
+        self.d.pvesm("set", "plain", "--content", "images,rootdir")
+        self.d.pvesm("set", "plain", "--on-volume-remove", "discard=0")
+        for command in ("set", "plain"), ("add", "lvm", "other", "--vgname", "plain"):
+            self.cli_refused(self.d.pvesm(*command, "--on-volume-remove", "discard=1", check=False), text=f"{unable} on node 'n1' does not support")
+        verdict = self.d.post("/storage", dry_run=1, type="lvm", vgname="plain", **{"on-volume-remove": "discard=1"})
+        self.assertEqual(list(verdict["errors"]), ["on-volume-remove"])
+
     def test_doctor_reports_an_old_section(self):
         self.write_config("lvm: ibm\n\tvgname ibm\n\nlvm: plain\n\tvgname plain\n")
         row, = wait_until(lambda: findings(self.d, "STORAGE_NOT_SHARED"), "the doctor reports it")
@@ -101,7 +117,12 @@ class TwoNodes(ClusterTest):
         self.assertIn("reach the same data", d.pvesm("set", "plain", "--delete", "nodes").err)
         self.assertEqual([row["object"] for row in findings(d, "SAME_DATA_NOT_SHARED", "/cluster/doctor")], ["plain"])
         d.pvesm("remove", "plain")
-        self.assertIn("reach the same data", d.pvesm("add", "lvm", "plain", "--vgname", "plain").err)
+        self.assertIn("reach the same data", d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 0).err)
+        self.assertEqual(d.get("/storage/plain")["shared"], 0)
+        d.pvesm("remove", "plain")
+        self.assertEqual(d.post("/storage/plain/announce", type="lvm", vgname="plain")["shared"], 1)
+        self.assertEqual(d.pvesm("add", "lvm", "again", "--vgname", "plain").err, "")
+        self.assertEqual(d.get("/storage/again")["shared"], 1)
 
     def test_automatic_fencing_is_advised_only_with_a_third_vote(self):
         d = self.start_all(env=make_groups(self).env)[0].d

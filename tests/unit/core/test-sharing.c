@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether the nodes' answers about a volume group make a new storage shared. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core/storage/sharing.h"
+
+#define SAN "{'id': 'a', 'luns': '31,32', 'san': 1}"
+#define DISK "{'id': 'a', 'luns': '31,32', 'san': 0}"
+#define UNNAMED_DISK "{'id': 'a'}" /* without a WWID, or as release 0.4 answers */
+#define FAILS "null"
+
+/* `second` NULL: there is only one node. */
+static Sharing judge(const char *first, const char *second)
+{
+        NodeAnswer items[] = { { .node = "n1", .data = json_tokener_parse(first) },
+                               { .node = "n2", .data = second ? json_tokener_parse(second) : NULL } };
+        Sharing sharing;
+
+        sharing_judge("ibm", &(Answers) { .items = items, .n = second ? 2 : 1 }, &sharing);
+        json_object_put(items[0].data);
+        json_object_put(items[1].data);
+        return sharing;
+}
+
+static void a_group_on_a_san_is_shared(void **state)
+{
+        (void) state;
+        assert_true(judge(SAN, NULL).is_meant);
+        assert_true(judge(SAN, SAN).is_meant);
+        assert_true(judge(UNNAMED_DISK, SAN).is_meant);
+        assert_true(judge(DISK, DISK).is_meant);
+        assert_string_equal(judge(SAN, SAN).unreached, "");
+}
+
+static void a_node_without_the_lun_is_named(void **state)
+{
+        (void) state;
+        assert_true(judge(SAN, FAILS).is_meant);
+        assert_string_equal(judge(SAN, FAILS).unreached, "n2");
+        assert_string_equal(judge("{'id': 'a', 'san': 1, 'shared': 1}", FAILS).unreached, "");
+}
+
+static void local_disks_and_namesakes_stay_local(void **state)
+{
+        (void) state;
+        assert_false(judge(DISK, NULL).is_meant);
+        assert_false(judge(DISK, FAILS).is_meant);
+        assert_false(judge(SAN, "{'id': 'b', 'luns': '33', 'san': 1}").is_meant);
+        assert_false(judge(SAN, "{'id': 'b'}").is_meant);
+}
+
+static void the_clone_of_a_node_has_a_group_of_its_own(void **state)
+{
+        const Sharing clone = judge(SAN, "{'id': 'a', 'luns': '33,34', 'san': 1}");
+
+        (void) state;
+        assert_false(clone.is_meant);
+        assert_string_equal(clone.warning, "");
+}
+
+static void one_uuid_without_wwids_is_only_a_warning(void **state)
+{
+        const Sharing unknown = judge(UNNAMED_DISK, UNNAMED_DISK);
+
+        (void) state;
+        assert_false(unknown.is_meant);
+        assert_true(unknown.is_reached_twice);
+        assert_string_not_equal(unknown.warning, "");
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_group_on_a_san_is_shared),
+                cmocka_unit_test(a_node_without_the_lun_is_named),
+                cmocka_unit_test(local_disks_and_namesakes_stay_local),
+                cmocka_unit_test(the_clone_of_a_node_has_a_group_of_its_own),
+                cmocka_unit_test(one_uuid_without_wwids_is_only_a_warning),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
