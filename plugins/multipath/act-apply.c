@@ -42,6 +42,7 @@ typedef struct Hand {
         bool has_kpartx_else; /* skip_kpartx is set for arrays or LUNs */
         bool has_own_wwids;   /* see names_own_wwids() */
         StrList texts;        /* of its files */
+        size_t n_of_node;     /* the defaults after these are from the cluster's overrides */
 } Hand;
 
 typedef struct Apply {
@@ -165,6 +166,7 @@ static int is_hand_file(const struct dirent *e)
 /* Reads the files in multipathd's order; later settings win. */
 static void read_hand(Apply *p)
 {
+        const char *overrides = storaged_config_get(p->act->args, "overrides");
         char dir[PATH_MAX], path[PATH_MAX];
         struct dirent **list = NULL;
         int n;
@@ -181,6 +183,10 @@ static void read_hand(Apply *p)
                 free(list[i]);
         }
         free(list);
+        p->hand.n_of_node = p->hand.n;
+        /* Our drop-in is read after the overrides, so it must leave out their defaults as well. */
+        if (overrides)
+                (void) conf_read(overrides, strlen(overrides), take_hand, &p->hand, NULL);
 }
 
 static const char *hand_find(const Hand *h, const char *key)
@@ -196,12 +202,22 @@ static int is_by_hand(void *userdata, const char *key)
         return hand_find(&((Apply *) userdata)->hand, key) != NULL;
 }
 
+static bool is_default_of_overrides(const Hand *h, const char *key)
+{
+        for (size_t i = h->n_of_node; i < h->n; i++)
+                if (str_eq(h->keys[i], key))
+                        return true;
+        return false;
+}
+
 static void compare_default(void *userdata, const char *key, const char *value)
 {
         Apply *p = userdata;
         const char *own = hand_find(&p->hand, key);
         char text[512];
 
+        if (is_default_of_overrides(&p->hand, key))
+                return;
         if (own && p->retry && strcmp(key, "no_path_retry") == 0 && strcmp(own, p->retry) != 0)
                 (void) snprintf(text, sizeof(text), "/etc/multipath.conf sets %s %s: allowed LUNs get %s instead", key,
                                 own, p->retry);
@@ -221,14 +237,19 @@ static void compare_default(void *userdata, const char *key, const char *value)
 
 static int check_override(void *userdata, const char *section, const char *key, const char *value)
 {
-        static const char *const allowed[] = { "overrides", "overrides/protocol", "devices/device" };
+        static const char *const allowed[] = {
+                "overrides", "overrides/protocol", "devices/device",       "defaults",
+                "blacklist", "blacklist/device",   "blacklist_exceptions", "blacklist_exceptions/device"
+        };
 
         (void) key;
         (void) value;
         for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++)
                 if (strcmp(allowed[i], section) == 0)
                         return 0;
-        return error_set(userdata, -EINVAL, "section '%.60s' is not allowed here; use 'devices' or 'overrides'",
+        return error_set(userdata, -EINVAL,
+                         "section '%.60s' is not allowed here; use 'defaults', 'devices', 'overrides', 'blacklist' or "
+                         "'blacklist_exceptions'",
                          section);
 }
 
@@ -243,32 +264,6 @@ static int prepare_overrides(Apply *p)
                 return error_set(p->act->err, -EINVAL, "multipath-overrides.conf: %s", why.text);
         return str_printf(&p->overrides, "# Made by storaged from multipath-overrides.conf of the cluster.\n%s%s", text,
                           text[strlen(text) - 1] == '\n' ? "" : "\n");
-}
-
-typedef struct KeySearch {
-        const char *key;
-        bool is_found;
-} KeySearch;
-
-static int find_key(void *userdata, const char *section, const char *key, const char *value)
-{
-        KeySearch *s = userdata;
-
-        (void) section;
-        (void) value;
-        s->is_found |= strcmp(key, s->key) == 0;
-        return 0;
-}
-
-static bool is_in_overrides(const Apply *p, const char *key)
-{
-        const char *overrides = storaged_config_get(p->act->args, "overrides");
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        KeySearch s = { .key = key };
-
-        if (overrides)
-                (void) conf_read(overrides, strlen(overrides), find_key, &s, &why);
-        return s.is_found;
 }
 
 /* `lun` NULL: it is not there, so any section for an array may be meant for it. */
@@ -340,7 +335,7 @@ static int parse_config(Apply *p)
         const char *text = storaged_config_get(p->act->args, "config");
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (text && cfg_parse(text, strlen(text), &p->cfg, &why) < 0)
+        if (text && cfg_parse(text, strlen(text), p->act->host->node, &p->cfg, &why) < 0)
                 return error_set(p->act->err, why.code ? why.code : -ENOMEM, "multipath.cfg: %s", why.text);
         return 0;
 }
@@ -370,8 +365,7 @@ static void enforce_grouping_policy(Apply *p)
 
 static int decide_partitions(Apply *p)
 {
-        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx") || p->hand.has_kpartx_else ||
-            is_in_overrides(p, "skip_kpartx"))
+        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx") || p->hand.has_kpartx_else)
                 return 0;
         return partitions_decide(p->act, p->old_conf, &p->cfg);
 }
@@ -481,14 +475,6 @@ static int read_lines(const char *path, char **ret)
         return r < 0 ? r : str_printf(ret, "\n%s\n", text ? text : "");
 }
 
-static bool is_allowed(const Cfg *c, const char *wwid)
-{
-        for (size_t i = 0; i < c->n_wwids; i++)
-                if (strcmp(c->wwids[i], wwid) == 0)
-                        return true;
-        return false;
-}
-
 static int set_listed(Apply *p, const char *option, const char *wwid, const char *what)
 {
         struct storaged_proc_result result = { .size = sizeof(result) };
@@ -533,7 +519,7 @@ static int apply_wwids(Apply *p)
                         r = set_listed(p, "-a", wwid, "added");
         }
         for (char *at = strtok(own, "\n"); r >= 0 && at; at = strtok(NULL, "\n"))
-                if (!is_allowed(&p->cfg, at) && vpd_wwid_is_valid(at))
+                if (!cfg_has_lun(&p->cfg, at) && vpd_wwid_is_valid(at))
                         r = set_listed(p, "-w", at, "pruned");
         (void) fclose(f);
         return r < 0 ? r : text_write(own_path, next && *next ? next : NULL);
@@ -552,7 +538,7 @@ static void take_up(Apply *p)
         for (size_t i = 0; i < json_object_array_length(luns); i++) {
                 json_object *lun = json_object_array_get_idx(luns, i);
 
-                if (!is_allowed(&p->cfg, act_text(lun, "wwid")) || *act_text(lun, "dm") ||
+                if (!cfg_has_lun(&p->cfg, act_text(lun, "wwid")) || *act_text(lun, "dm") ||
                     act_is_held(p->act, act_text(lun, "wwid")))
                         continue;
                 for (size_t k = 0; k < act_paths(lun, &paths); k++) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * multipath.cfg has sections `defaults: ID` and `wwid: WWID` with indented `key value` lines, a format that was
- * proposed for Proxmox VE. Dashes in keys become underscores for multipathd. Keys that are not in the table below are
+ * multipath.cfg has sections `defaults: ID` and `wwid: WWID` with indented `key value` lines. That is Proxmox VE's
+ * grammar with more keys. Dashes in keys become underscores for multipathd. Keys that are not in the table below are
  * errors, because a mistake in this file would reach every node within a second. The built-in defaults are what a
  * cluster needs: maps are named by WWID, only listed LUNs get a map, and I/O never hangs forever.
  */
@@ -9,6 +9,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 
 #define QUEUE_SECONDS 120 /* the least that I/O waits: for an outage of 90 s, and for the paths to log in again */
 #define POLLING_SECONDS 5 /* the default, ours and multipathd's */
+#define LINE_SIZE 4096    /* a list of nodes can be long */
 
 enum { IN_DEFAULTS = 1, IN_WWID = 2 };
 
@@ -35,13 +37,16 @@ static const CfgKey keys[] = {
         { "failback", IN_DEFAULTS | IN_WWID, 1, 86400, "immediate manual followover" },
         { "fast-io-fail-tmo", IN_DEFAULTS, 1, 3600, "" },
         { "max-polling-interval", IN_DEFAULTS, 1, 3600, "" },
-        { "no-path-retry", IN_DEFAULTS | IN_WWID, 1, 10000,
-          "fail" }, /* never `queue`: I/O that hangs forever can't be stopped */
+        /* `queue` is only for single LUNs, because I/O that hangs forever can't be stopped. */
+        { "no-path-retry", IN_DEFAULTS, 0, 10000, "fail" },
+        { "no-path-retry", IN_WWID, 0, INT_MAX, "fail queue" },
+        { "nodes", IN_WWID, 0, 0, "" },
         { "path-checker", IN_DEFAULTS, 0, 0, "tur directio rdac emc_clariion hp_sw readsector0" },
         { "path-grouping-policy", IN_DEFAULTS | IN_WWID, 0, 0,
           "failover multibus group_by_serial group_by_prio group_by_node_name" },
         { "path-selector", IN_DEFAULTS | IN_WWID, 0, 0,
           "round-robin queue-length service-time historical-service-time" },
+        { "paths-expected", IN_WWID, 1, INT_MAX, "" },
         { "polling-interval", IN_DEFAULTS, 1, 3600, "" },
         { "prio", IN_DEFAULTS | IN_WWID, 0, 0, "const alua ontap emc hp_sw hds rdac sysfs" },
         { "recheck-wwid", IN_DEFAULTS, 0, 0, "yes no" },
@@ -68,10 +73,10 @@ void cfg_deinit(Cfg *c)
         *c = (Cfg) { 0 };
 }
 
-static const CfgKey *key_find(const char *name)
+static const CfgKey *key_find(const char *name, int where)
 {
         for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-                if (strcmp(keys[i].name, name) == 0)
+                if (strcmp(keys[i].name, name) == 0 && (keys[i].where & where))
                         return &keys[i];
         return NULL;
 }
@@ -139,17 +144,41 @@ static int begin_section(Cfg *c, const char *type, const char *id, unsigned line
         return 0;
 }
 
+/* Whether a value of `nodes` includes the node. An empty list and a `node` of NULL stand for all nodes. */
+static bool lists_node(const char *list, const char *node)
+{
+        static const char separators[] = ",; \t";
+
+        list += strspn(list, separators);
+        if (!node || !*list)
+                return true;
+        while (*list) {
+                size_t n = strcspn(list, separators);
+
+                if (n == strlen(node) && memcmp(list, node, n) == 0)
+                        return true;
+                list += n + strspn(list + n, separators);
+        }
+        return false;
+}
+
 static int add_pair(Cfg *c, const char *section, const char *key, const char *value, unsigned line,
                     struct storaged_error *err)
 {
-        const CfgKey *k = key_find(key);
+        const CfgKey *k = key_find(key, section[0] ? IN_WWID : IN_DEFAULTS);
 
-        if (!k || !(k->where & (section[0] ? IN_WWID : IN_DEFAULTS)))
+        if (!k)
                 return error_set(err, -EINVAL, "line %u: '%.40s' can't be set %s", line, key,
                                  section[0] ? "for one LUN" : "in the defaults");
-        if (!value_fits(k, value))
+        if (strcmp(key, "nodes") == 0) {
+                if (lists_node(value, c->node))
+                        return 0;
+                value = ""; /* the pair marks the section for drop_luns_of_other_nodes() */
+        } else if (!value_fits(k, value))
                 return error_set(err, -EINVAL, "line %u: invalid value '%.60s' of %s: use %s%s", line, value, key,
                                  k->max ? "a number in its range" : "one of: ", k->max ? "" : k->words);
+        if (strcmp(key, "paths-expected") == 0) /* only Proxmox VE's health report uses it */
+                return 0;
         if (c->n_pairs == c->size) {
                 size_t size = c->size ? c->size * 2 : 16;
                 CfgPair *more = reallocarray(c->pairs, size, sizeof(*more));
@@ -169,8 +198,8 @@ static int add_pair(Cfg *c, const char *section, const char *key, const char *va
 /* Parses a line without its newline. `section` is "?" before the first section. */
 static int parse_line(Cfg *c, const char *line, unsigned number, char section[static 256], struct storaged_error *err)
 {
-        char first[40], rest[256] = "";
-        int n = sscanf(line, " %39s %255[^\n]", first, rest);
+        char first[40], rest[LINE_SIZE] = "";
+        int n = sscanf(line, " %39s %4095[^\n]", first, rest);
         size_t len;
 
         if (n < 1 || first[0] == '#')
@@ -189,12 +218,29 @@ static int parse_line(Cfg *c, const char *line, unsigned number, char section[st
         return add_pair(c, section, first, rest, number, err);
 }
 
-int cfg_parse(const char *text, size_t len, Cfg *ret, struct storaged_error *err)
+static void drop_luns_of_other_nodes(Cfg *c)
+{
+        size_t n_kept = 0;
+
+        for (size_t i = 0; i < c->n_wwids; i++)
+                if (cfg_find(c, c->wwids[i], "nodes"))
+                        c->has_luns_of_other_nodes = true;
+                else
+                        memmove(c->wwids[n_kept++], c->wwids[i], sizeof(*c->wwids));
+        c->n_wwids = n_kept;
+        n_kept = 0;
+        for (size_t i = 0; i < c->n_pairs; i++)
+                if (!c->has_luns_of_other_nodes || !c->pairs[i].section[0] || cfg_has_lun(c, c->pairs[i].section))
+                        c->pairs[n_kept++] = c->pairs[i];
+        c->n_pairs = n_kept;
+}
+
+int cfg_parse(const char *text, size_t len, const char *node, Cfg *ret, struct storaged_error *err)
 {
         const char *end = text + len;
-        char section[256] = "?", line[512];
+        char section[256] = "?", line[LINE_SIZE];
         unsigned number = 0;
-        Cfg c = { 0 };
+        Cfg c = { .node = node };
 
         for (const char *at = text; at < end;) {
                 const char *newline = memchr(at, '\n', (size_t) (end - at));
@@ -215,13 +261,22 @@ int cfg_parse(const char *text, size_t len, Cfg *ret, struct storaged_error *err
                 }
                 at = newline ? newline + 1 : end;
         }
+        drop_luns_of_other_nodes(&c);
         *ret = c;
         return 0;
 }
 
 int cfg_is_empty(const Cfg *c)
 {
-        return !c->has_defaults && c->n_wwids == 0;
+        return !c->has_defaults && c->n_wwids == 0 && !c->has_luns_of_other_nodes;
+}
+
+bool cfg_has_lun(const Cfg *c, const char *wwid)
+{
+        for (size_t i = 0; i < c->n_wwids; i++)
+                if (strcmp(c->wwids[i], wwid) == 0)
+                        return true;
+        return false;
 }
 
 const char *cfg_find(const Cfg *c, const char *section, const char *key)

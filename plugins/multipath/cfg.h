@@ -19,21 +19,27 @@ typedef struct CfgPair {
 } CfgPair;
 
 typedef struct Cfg {
+        const char *node; /* borrowed; see cfg_parse() */
         CfgPair *pairs;
         size_t n_pairs, size;
         char (*wwids)[256];
         size_t n_wwids;
         int has_defaults;
+        bool has_luns_of_other_nodes;
         bool disables_policy_detection; /* set by the caller: adds the default `detect_pgpolicy no` */
         bool *maps_partitions;          /* set by the caller, for each WWID; NULL: the defaults decide */
         bool *has_site_retry; /* likewise: it gets no no_path_retry unless its section has one; NULL: all do */
 } Cfg;
 
 void cfg_deinit(Cfg *c);
-/* -EINVAL: an unknown section or key, or an invalid value; `err` contains the line number. */
-int cfg_parse(const char *text, size_t len, Cfg *ret, struct storaged_error *err);
+/*
+ * Parses the file for one node: LUNs whose `nodes` do not include it are left out. `node` NULL: all LUNs are kept.
+ * -EINVAL: an unknown section or key, or an invalid value; `err` contains the line number.
+ */
+int cfg_parse(const char *text, size_t len, const char *node, Cfg *ret, struct storaged_error *err);
 /* True if there are no settings, so no drop-in is needed. */
 int cfg_is_empty(const Cfg *c);
+bool cfg_has_lun(const Cfg *c, const char *wwid);
 /* The value in the section of that WWID, or with "" in the defaults; or NULL. */
 const char *cfg_find(const Cfg *c, const char *section, const char *key);
 /* True if any section sets this key. */

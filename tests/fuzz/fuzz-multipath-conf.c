@@ -52,7 +52,7 @@ static void try_cfg(const char *text, size_t size)
         size_t len = 0, n_own = 0;
         FILE *f;
 
-        if (cfg_parse(text, size, &c, &err) < 0) {
+        if (cfg_parse(text, size, "n1", &c, &err) < 0) {
                 if (!strncmp(err.text, "line ", 5) || !err.text[0]) /* out of memory says nothing */
                         return;
                 abort();

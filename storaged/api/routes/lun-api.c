@@ -227,7 +227,7 @@ static const ParamSpec scan_params[] = {
 };
 
 static const ParamSpec allow_params[] = {
-        { .name = "alias", .type = PARAM_NAME, .max_length = 63, .description = "The name of its map on all nodes." },
+        { .name = "alias", .type = PARAM_NAME, .max_length = 64, .description = "The name of its map on all nodes." },
         { 0 },
 };
 

@@ -469,11 +469,32 @@ class Config(DaemonTest):
         self.write("multipath-overrides.conf", 'devices {\n device {\n vendor "IBM"\n product "2145"\n no_path_retry 5\n }\n}\n')
         wait_until(lambda: self.conf("storaged-overrides.conf"), "the drop-in")
         self.assertIsNone(self.conf())
-        self.write("multipath-overrides.conf", "defaults {\n find_multipaths no\n}\n")
+        self.write("multipath-overrides.conf", "multipaths {\n multipath {\n wwid 3600a\n }\n}\n")
         wait_until(lambda: "is not allowed here" in self.state().get("error", ""), "the refusal")
         self.assertIn("IBM", self.conf("storaged-overrides.conf"))
         self.write("multipath-overrides.conf", "devices {\n")
         wait_until(lambda: "is not closed" in self.state().get("error", ""), "the refusal")
+
+    def test_the_keys_of_proxmox_ve_are_accepted(self):
+        many = ",".join(f"a-node-with-a-long-name-{i}" for i in range(40))
+        self.write("multipath.cfg", f"wwid: 3600a\n\tno-path-retry queue\n\tnodes {many},n1\n\tpaths-expected 4\n\n"
+                                    "wwid: 3600b\n\talias other\n\tnodes n10,n2\n\nwwid: 3600c\n\tno-path-retry 0\n")
+        self.d.pvesm("lun", "allow", "3600d")
+        self.assertEqual(dict(re.findall(r' wwid "(\w+)"\n +no_path_retry "(\w+)"', self.conf())), {"3600a": "queue", "3600c": "0", "3600d": "24"})
+        self.assertNotRegex(self.conf(), "3600b|other|nodes|expected")
+        self.write("multipath.cfg", "wwid: 3600a\n\tnodes n2\n")
+        wait_until(lambda: "3600a" in self.state().get("pruned", []), "the LUN of another node to leave the list")
+        self.write("multipath.cfg", "wwid: 3600a\n\tpaths-expected 0\n")
+        self.assertIn("line 2: invalid value '0' of paths-expected", self.state()["error"])
+
+    def test_overrides_may_have_defaults_and_a_blacklist(self):
+        text = 'defaults {\n polling_interval 2\n}\nblacklist {\n device {\n vendor X\n }\n}\nblacklist_exceptions {\n wwid 3600a\n}\n'
+        self.write("multipath-overrides.conf", text)
+        self.d.pvesm("lun", "allow", "3600a")
+        self.assertIn(text, self.conf("storaged-overrides.conf"))
+        self.assertNotIn("polling_interval", self.conf(), "storaged.conf is read later, and would win")
+        self.assertIn('no_path_retry "60"', self.conf())
+        self.assertEqual(self.state()["differences"], [])
 
     def test_unrestorable_file_is_not_replaced(self):
         place = os.path.join(self.root, "etc/multipath/conf.d")
