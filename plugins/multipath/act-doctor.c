@@ -44,7 +44,11 @@ static size_t check_lun(Act *a, json_object *lun)
                 AUTO(freep) char *word = shell_quote(wwid);
                 char action[320];
 
-                (void) snprintf(action, sizeof(action), "run `pvesm lun show %s` for details", word ?: "WWID");
+                if (str_eq(state, "nomap"))
+                        (void) snprintf(action, sizeof(action), "run `pvesm lun allow %s` if you want to use it",
+                                        word ?: "WWID");
+                else
+                        (void) snprintf(action, sizeof(action), "run `pvesm lun show %s` for details", word ?: "WWID");
                 row(a, is_error ? "error" : "warning", is_error ? "LUN_BROKEN" : "LUN_DEGRADED", wwid, action,
                     act_text(lun, "reason"));
                 n++;

@@ -199,6 +199,7 @@ const MessageCode message_codes[] = {
                           "on their new node" },
         { "DO_FREE_WORKERS", "repair the storage that they wait for; or move all guests away, then reboot" },
         { "DO_DECIDE_MIGRATION", "pvesm migrate commit if the guest runs on the target, else pvesm migrate abort" },
+        { "DO_ALLOW_LUN", "run `pvesm lun allow {wwid}` if you want to use it" },
         { "DO_SHOW_LUN", "run `pvesm lun show {wwid}` for details" },
         { "DO_ALLOW_ACCESS", "give this node write access; an NFS export needs no_root_squash" },
         { "DO_MAKE_WRITABLE", "export or mount it writable" },

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "core/nodes/everywhere.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-guests.h"
@@ -18,7 +19,7 @@
 #include "core/san/multipath-config.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define LOCK_NAME "file-multipath_cfg"
 #define FILE_WAIT_USEC (20 * USEC_PER_SEC)
@@ -103,6 +104,7 @@ static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
                                                                        : job_lun_check_guests(j, lun, LUN_RENAMED, err);
 }
 
+/* 1: the file was changed. */
 static int change(Job *j, Allow *a, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;
@@ -117,6 +119,8 @@ static int change(Job *j, Allow *a, struct storaged_error *err)
                         r = cluster_lock_prove(lock, &a->fence, err);
                 if (r >= 0)
                         r = job_aside(j, write_text, a, err);
+                if (r >= 0)
+                        r = 1;
         }
         (void) cluster_lock_release(lock);
         return r;
@@ -203,25 +207,52 @@ static void allow_free(void *data)
         free(a);
 }
 
+/* NULL with `err`: the WWID is invalid, or out of memory. */
+static Allow *allow_new(const Core *c, const char *wwid, const char *alias, bool allow, struct storaged_error *err)
+{
+        Allow *a = calloc(1, sizeof(*a));
+        int r;
+
+        if (!a) {
+                (void) error_oom(err);
+                return NULL;
+        }
+        a->allow = allow;
+        a->warnings = json_object_new_array();
+        a->alias = alias ? strdup(alias) : NULL;
+        if (!a->warnings || (alias && !a->alias) || str_printf(&a->path, "%s/multipath.cfg", c->paths.cluster) < 0)
+                r = error_oom(err);
+        else
+                r = luns_resolve(c, wwid, a->wwid, err);
+        if (r >= 0)
+                return a;
+        allow_free(a);
+        return NULL;
+}
+
+int job_multipath_set_allowed(Job *j, const char *wwid, bool allow, struct storaged_error *err)
+{
+        Allow *a = allow_new(job_get_core(j), wwid, NULL, allow, err);
+        int r;
+
+        if (!a)
+                return err->code;
+        r = change(j, a, err);
+        if (r >= 0)
+                check_applied(j, a);
+        JSON_EACH (warning, a->warnings)
+                job_log(j, "warning: %s", json_object_get_string(warning));
+        allow_free(a);
+        return r;
+}
+
 void multipath_config_allow(Core *c, const char *wwid, const char *alias, bool allow, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         JobSpec spec = { .name = allow ? "allow" : "disallow", .run = allow_run, .free_data = allow_free };
-        Allow *a = calloc(1, sizeof(*a));
+        Allow *a = allow_new(c, wwid, alias, allow, &err);
 
-        if (a) {
-                a->allow = allow;
-                a->warnings = json_object_new_array();
-                a->alias = alias ? strdup(alias) : NULL;
-        }
-        if (!a || !a->warnings || (alias && !a->alias) ||
-            str_printf(&a->path, "%s/multipath.cfg", c->paths.cluster) < 0)
-                (void) error_set(&err, -ENOMEM, "out of memory");
-        else
-                (void) luns_resolve(c, wwid, a->wwid, &err);
-        if (err.code < 0) {
-                if (a)
-                        allow_free(a);
+        if (!a) {
                 fn(userdata, NULL, &err);
                 return;
         }

@@ -33,3 +33,6 @@ bool multipath_config_is_applied(const Core *c);
  * nothing. It is a warning if no node sees the LUN, or if a node did not apply the file.
  */
 void multipath_config_allow(Core *c, const char *wwid, const char *alias, bool allow, reply_fn fn, void *userdata);
+/* The same as a step of a job, with the warnings in its log. 1: the file was changed; 0: the LUN was already allowed.
+ */
+int job_multipath_set_allowed(Job *j, const char *wwid, bool allow, struct storaged_error *err);

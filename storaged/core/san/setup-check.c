@@ -56,7 +56,8 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
 static int check_node(json_object *plan, json_object *matrix, json_object *node, json_object *verdict)
 {
         static const char *const shown[] = { "n_paths", "n_active", "size", NULL };
-        const VgLunNeeds needs = { json_get_string(plan, "wipe"), (uint32_t) json_get_uint(plan, "paths", 0) };
+        const VgLunNeeds needs = { json_get_string(plan, "wipe"), (uint32_t) json_get_uint(plan, "paths", 0),
+                                   .will_allow = true };
         const char *name = json_get_string(node, "node"), *wwid = json_get_string(plan, "wwid");
         json_object *row = dry_run_result_get_node(verdict, name);
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;

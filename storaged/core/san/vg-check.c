@@ -13,6 +13,7 @@ typedef struct Check {
         uint64_t size;
         uint32_t n_paths;
         const char *wipe;
+        bool will_allow;
         bool *is_open;
         StrBuf *reasons;
 } Check;
@@ -68,8 +69,25 @@ static void check_content(const Check *c, const char *node, json_object *lun)
                     signature);
 }
 
-static void check_node(const Check *c, const char *node, json_object *lun)
+/* `member`: the node's row of the matrix. */
+static void check_missing_map(const Check *c, json_object *member, json_object *lun)
 {
+        const char *node = json_get_string(member, "node");
+
+        if (json_get_bool(lun, "held", false))
+                add(c, node, "is removing it: finish that with `pvesm lun remove`");
+        else if (json_get(member, "no_multipathd"))
+                add(c, node, "has no multipath map for it: install multipath-tools and start multipathd");
+        else if (str_eq(json_get_string(lun, "transport"), "nvme"))
+                add(c, node, "does not join its paths: turn on nvme_core.multipath, or run `pvesm lun allow`");
+        else if (!c->will_allow)
+                add(c, node,
+                    "has no multipath map for it after `lun allow`: check its blacklist and `pvesm lun multipath`");
+}
+
+static void check_node(const Check *c, json_object *member, json_object *lun)
+{
+        const char *node = json_get_string(member, "node");
         uint32_t n_active = (uint32_t) json_get_uint(lun, "n_active", 0);
         uint64_t bytes = json_get_uint(lun, "size", 0);
         const char *state = json_get_string(lun, "state"), *reason = json_get_string(lun, "reason");
@@ -79,6 +97,8 @@ static void check_node(const Check *c, const char *node, json_object *lun)
                     (unsigned long long) c->size);
         if (n_active < c->n_paths)
                 add(c, node, "has %u of %u paths", n_active, c->n_paths);
+        else if (str_eq(state, "nomap"))
+                check_missing_map(c, member, lun);
         else if (state && !str_eq(state, "ok"))
                 add(c, node, "reports it as %s%s%s", state, reason ? ": " : "", reason ? reason : "");
         if (!json_get_string(lun, "device"))
@@ -107,7 +127,11 @@ static void find_best(json_object *by_node, Check *c)
 int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs, bool *ret_is_open, StrBuf *reasons)
 {
         json_object *lun = luns_find_in(matrix, wwid), *by_node = json_get(lun, "nodes");
-        Check c = { .n_paths = needs->n_paths, .wipe = needs->wipe, .is_open = ret_is_open, .reasons = reasons };
+        Check c = { .n_paths = needs->n_paths,
+                    .wipe = needs->wipe,
+                    .will_allow = needs->will_allow,
+                    .is_open = ret_is_open,
+                    .reasons = reasons };
 
         if (ret_is_open)
                 *ret_is_open = false;
@@ -127,9 +151,22 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
                 else if (!json_get(by_node, name))
                         add(&c, name, "does not see it");
                 else
-                        check_node(&c, name, json_get(by_node, name));
+                        check_node(&c, node, json_get(by_node, name));
         }
         return strbuf_error(reasons);
+}
+
+bool vg_lun_lacks_map(json_object *matrix, const char *wwid)
+{
+        json_object *by_node = json_get(luns_find_in(matrix, wwid), "nodes");
+
+        JSON_EACH (node, json_get(matrix, "nodes")) {
+                const char *name = json_get_string(node, "node");
+
+                if (name && str_eq(json_get_string(json_get(by_node, name), "state"), "nomap"))
+                        return true;
+        }
+        return false;
 }
 
 bool vg_lun_is_settling(json_object *matrix, const char *wwid)

@@ -37,7 +37,7 @@ typedef struct Vg Vg;
 Vg *vg_new(Core *c, const VgCall *call);
 /* `v` may be NULL. */
 void vg_free(void *v);
-/* Checks the LUN and the locks on all nodes; the LUN is not changed. */
+/* Checks the LUN and the locks on all nodes, and allows a LUN without a map. Nothing is written to the LUN. */
 int job_vg_check_new(Job *j, Vg *v, struct storaged_error *err);
 /* Creates the group on this node. */
 int job_vg_create(Job *j, Vg *v, struct storaged_error *err);
@@ -64,6 +64,7 @@ void vg_unlock(VgLocks *locks);
 typedef struct VgLunNeeds {
         const char *wipe; /* as in VgCall */
         uint32_t n_paths;
+        bool will_allow; /* a missing multipath map is no reason, because the LUN will be allowed first */
 } VgLunNeeds;
 
 /*
@@ -71,6 +72,8 @@ typedef struct VgLunNeeds {
  * answer about that LUN. *ret_is_open: a node has it open; without ret_is_open that is a reason. -ENOMEM.
  */
 int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs, bool *ret_is_open, StrBuf *reasons);
+/* Whether a node sees the LUN but has no multipath map for it. */
+bool vg_lun_lacks_map(json_object *matrix, const char *wwid);
 /* Whether multipathd has yet to judge one of its paths, as for a few seconds after `lun allow`. */
 bool vg_lun_is_settling(json_object *matrix, const char *wwid);
 /* Reads the matrix, and gives such a LUN some time. */

@@ -365,6 +365,18 @@ while usable() != 4:
         self.assertEqual(warned_at("60 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
         self.assertIn("queue_if_no_path", self.must(1, f"dmsetup table {wwid}"))
 
+    def test_vg_add_allows_a_lun_on_debians_defaults(self):
+        for n in NODES:
+            self.addCleanup(self.must, n, "sed -i 's/find_multipaths strict/find_multipaths no/' /etc/multipath.conf; multipathd reconfigure")
+            self.must(n, "sed -i 's/find_multipaths no/find_multipaths strict/' /etc/multipath.conf; multipathd reconfigure")
+        _, wwid = self.new_lun()
+        self.assertEqual(self.row(wwid)["state"], "nomap")
+        self.assertIn(f"pvesm lun allow {wwid}", self.on(1, "pvesm doctor", timeout=120)[1])
+        self.addCleanup(self.on, 1, f"pvesm vg remove fresh; pvesm lun disallow {wwid}")
+        self.must(1, f"pvesm vg add {wwid} --vgname fresh", timeout=180)
+        for n in NODES:
+            self.assertIn(f"/dev/mapper/{wwid}", self.must(n, "pvs --noheadings -o pv_name -S vg_name=fresh"))
+
     def test_path_grouping_policy_applies_with_alua_priorities(self):
         """multipath-tools 0.9.6 and later would group these paths by priority, whatever the configured policy is."""
         wwid = san.wwid(1)

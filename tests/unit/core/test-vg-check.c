@@ -65,6 +65,40 @@ static void unusable_lun(void **state)
         assert_reason("\"n2\":{" GOOD ",\"storages\":[\"ibm\"]}", NULL, 0, "node n2 uses it for");
 }
 
+static void lun_without_a_map(void **state)
+{
+        static const struct {
+                const char *node, *lun, *reason;
+                bool will_allow;
+        } table[] = {
+                { "", "", "", true },
+                { "", "", "node n1 has no multipath map for it after `lun allow`", false },
+                { ",\"no_multipathd\":\"not running\"", "", "start multipathd", true },
+                { "", ",\"held\":1", "node n1 is removing it", true },
+                { "", ",\"transport\":\"nvme\"", "nvme_core.multipath", true },
+                { "", ",\"mounts\":[\"/mnt\"]", "node n1 has it mounted", true },
+        };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+                const VgLunNeeds needs = { .will_allow = table[i].will_allow };
+                AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+                AUTO(freep) char *text = NULL;
+                AUTO_JSON *matrix = NULL;
+
+                assert_true(asprintf(&text,
+                                     "{\"nodes\":[{\"node\":\"n1\"%s}],\"luns\":[{\"wwid\":\"" WWID
+                                     "\",\"nodes\":{\"n1\":{"
+                                     "\"n_paths\":4,\"n_active\":4,\"state\":\"nomap\",\"device\":\"/dev/sda\"%s}}}]}",
+                                     table[i].node, table[i].lun) > 0);
+                assert_int_equal(json_parse(text, strlen(text), &matrix), 0);
+                assert_true(vg_lun_lacks_map(matrix, WWID));
+                assert_int_equal(vg_check_lun(matrix, WWID, &needs, NULL, &b), 0);
+                assert_int_equal(b.len > 0, table[i].reason[0] != '\0');
+                assert_true(b.len == 0 || strstr(b.data, table[i].reason));
+        }
+}
+
 /* A LUN that is only open is reported apart; one that is mounted is always refused. */
 static void open_lun(void **state)
 {
@@ -149,9 +183,10 @@ static void unchecked_path(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(usable_lun),        cmocka_unit_test(unusable_lun), cmocka_unit_test(open_lun),
-                cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),  cmocka_unit_test(offline_node),
-                cmocka_unit_test(unchecked_path),
+                cmocka_unit_test(usable_lun),        cmocka_unit_test(unusable_lun),
+                cmocka_unit_test(lun_without_a_map), cmocka_unit_test(open_lun),
+                cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),
+                cmocka_unit_test(offline_node),      cmocka_unit_test(unchecked_path),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

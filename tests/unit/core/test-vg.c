@@ -19,6 +19,22 @@ static const char *info[2];    /* more of each node's answer to vg-info */
 static const char *loses_lock; /* at this request the lock of all volume groups is lost */
 static const char *whole;      /* what is asked for if nothing happens */
 static bool exists;
+static bool lacks_map;    /* on n2, until it has applied multipath.cfg */
+static bool is_read_only; /* the LUN on n2, once it has its map */
+
+static const char *get_lun_state(unsigned node)
+{
+        if (node == 2 && lacks_map)
+                return "nomap";
+        return node == 2 && is_read_only ? "degraded" : "ok";
+}
+
+void __wrap_multipath_config_query(Core *c, reply_fn fn, void *userdata);
+void __wrap_multipath_config_query(Core *c, reply_fn fn, void *userdata)
+{
+        (void) c;
+        nodes_request(1, "multipath", fn, userdata);
+}
 
 static char *nodes_answer(unsigned node, const char *request)
 {
@@ -31,12 +47,14 @@ static char *nodes_answer(unsigned node, const char *request)
                         abort();
                 loses_lock = NULL;
         }
+        if (node == 2 && str_eq(request, "multipath"))
+                lacks_map = false;
         if (str_eq(request, "luns"))
                 (void) str_printf(&text,
                                   "{\"multipathd\":{\"running\":1},\"luns\":[{\"wwid\":\"" WWID "\",\"size\":1024,"
-                                  "\"transport\":\"fc\",\"n_paths\":4,\"n_active\":4,\"state\":\"ok\","
+                                  "\"transport\":\"fc\",\"n_paths\":4,\"n_active\":4,\"state\":\"%s\","
                                   "\"device\":\"/dev/n%u\",\"content\":\"none\",\"n_open\":%d}]}",
-                                  node, node == 2 && n_scans_open > 0 && n_scans_open--);
+                                  get_lun_state(node), node, node == 2 && n_scans_open > 0 && n_scans_open--);
         else if (str_skip(request, "lock-check")) /* n2 has an ID in its lvmlocal.conf */
                 (void) str_printf(&text, "{\"exists\":%s%s}", exists ? "true" : "false",
                                   node == 2 ? ",\"host_id\":7" : "");
@@ -50,7 +68,7 @@ static int setup(void **state)
 {
         n_scans_open = 0;
         info[0] = info[1] = loses_lock = NULL;
-        exists = false;
+        exists = lacks_map = is_read_only = false;
         nodes_refuse = NULL;
         return nodes_teardown(state);
 }
@@ -107,6 +125,39 @@ static void a_group_without_a_lock_manager_is_tagged_as_shared(void **state)
         call.locking = "none";
         assert_string_equal(nodes_run(begin), "OK");
         assert_non_null(strstr(play->calls.data, N1("vg-create device=/dev/n1 locking=none shared=1 vgname=vg1")));
+}
+
+static bool is_allowed(void)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+
+        assert_int_equal(str_printf(&path, "%s/multipath.cfg", play->core.paths.cluster), 0);
+        return fs_read_file(path, 4096, &text, NULL) >= 0 && strstr(text, WWID);
+}
+
+static void a_lun_without_a_map_is_allowed(void **state)
+{
+        (void) state;
+        for (enum vg_work work = VG_CREATE; work <= VG_EXTEND; work++) {
+                lacks_map = true;
+                assert_string_equal(run(work, "vg1"), "OK");
+                assert_true(is_allowed());
+                assert_contains(play->calls.data, BOTH("multipath") BOTH("luns") BOTH("luns") "n1 vg-");
+        }
+}
+
+static void a_refused_lun_is_not_left_allowed(void **state)
+{
+        (void) state;
+        lacks_map = exists = true;
+        assert_contains(run(VG_CREATE, "vg1"), "exists already");
+        assert_null(strstr(play->calls.data, "multipath"));
+
+        exists = false;
+        is_read_only = true;
+        assert_contains(run(VG_CREATE, "vg1"), "node n2 reports it as degraded");
+        assert_contains(play->calls.data, "n2 multipath");
+        assert_false(is_allowed());
 }
 
 static void a_writer_is_gone_only_with_proof(void **state)
@@ -317,6 +368,8 @@ int main(void)
                 cmocka_unit_test_setup_teardown(a_group_without_a_lock_manager_is_tagged_as_shared, setup,
                                                 nodes_teardown),
                 cmocka_unit_test(a_writer_is_gone_only_with_proof),
+                cmocka_unit_test_setup_teardown(a_lun_without_a_map_is_allowed, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(a_refused_lun_is_not_left_allowed, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(steps_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(other_lock_managers, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(leaving_dlm, setup, nodes_teardown),

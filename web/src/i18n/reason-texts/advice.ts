@@ -62,6 +62,11 @@ export const advice: ReasonTexts = {
     '若客户机在目标节点运行则执行 pvesm migrate commit，否则 pvesm migrate abort',
     'pvesm migrate commit, якщо машина працює на цільовому вузлі, інакше pvesm migrate abort',
   ],
+  DO_ALLOW_LUN: [
+    '`pvesm lun allow {wwid}` ausführen, wenn sie benutzt werden soll',
+    '如需使用，请运行 `pvesm lun allow {wwid}`',
+    'виконайте `pvesm lun allow {wwid}`, якщо хочете його використати',
+  ],
   DO_SHOW_LUN: [
     'Details zeigt `pvesm lun show {wwid}`',
     '运行 `pvesm lun show {wwid}` 查看详情',

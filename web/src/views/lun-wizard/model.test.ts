@@ -22,6 +22,12 @@ test('usable LUNs come first, the others say why not', () => {
   ]);
 });
 
+test('a new LUN without a multipath map is ready, because the setup allows it', () => {
+  const { san, lun } = exampleSan({ luns: 1 });
+  for (const view of Object.values(lun(1).nodes)) view.state = 'nomap';
+  expect(candidates(san).map(({ warning }) => warning)).toEqual([undefined]);
+});
+
 test('erasing takes the end of the WWID', () => {
   const mistyped = { ...draft, erase: confirmation(ext4, '000002') };
   expect(missingIn('lun', mistyped, ext4)).toMatch(/Confirm/);

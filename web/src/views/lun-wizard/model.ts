@@ -48,12 +48,20 @@ export function refusalOf(lun: Lun): string | undefined {
   return hasData(lun) && !lun.signature ? t('unreadable') : undefined;
 }
 
+/** The LUN as it will be once the setup has allowed it: a missing multipath map is no obstacle. */
+function withMaps(lun: Lun): Lun {
+  const views = Object.entries(lun.nodes).map(
+    ([node, view]) => [node, view.state === 'nomap' ? { ...view, state: 'ok' } : view] as const,
+  );
+  return { ...lun, nodes: Object.fromEntries(views) };
+}
+
 /** Empty and healthy LUNs first, those that can't be chosen last. */
 export function candidates(san: San): Candidate[] {
   const rank = ({ refusal, warning }: Candidate) => (refusal ? 2 : warning ? 1 : 0);
   return san.luns
     .map((lun) => {
-      const cells = cellsOf(lun, san.nodes);
+      const cells = cellsOf(withMaps(lun), san.nodes);
       const notReady = cells.filter(({ state }) => state !== 'ok').map(({ node }) => node);
       const warning =
         notReady.length > 0
