@@ -264,16 +264,25 @@ static void print_words(json_object *data, const char *key, const char *what)
                 (void) printf("%s%s\n", what, json_object_get_string(json_object_array_get_idx(words, i)));
 }
 
+static const char *describe_application(json_object *data)
+{
+        if (!json_get_bool(data, "applied", false))
+                return "not applied";
+        return json_get_bool(data, "pve", false) ? "left to Proxmox VE" : "applied";
+}
+
 void show_multipath(Cli *c, json_object *data)
 {
         (void) c;
-        (void) printf("multipath.cfg of the cluster: %s\n",
-                      json_get_bool(data, "applied", false) ? "applied" : "not applied");
+        (void) printf("multipath.cfg of the cluster: %s\n", describe_application(data));
         if (json_get_string(data, "error"))
                 (void) printf("error: %s\n", text_of(data, "error"));
         print_words(data, "differences", "differs: ");
         print_words(data, "added", "allowed: ");
         print_words(data, "pruned", "no longer allowed: ");
+        JSON_EACH (row, json_get(data, "kept"))
+                (void) printf("kept for %s: %s %s\n", json_get(row, "wwid") ? text_of(row, "wwid") : "all LUNs",
+                              text_of(row, "key"), text_of(row, "value"));
 }
 
 static void print_devices(json_object *data, const char *key, const char *before)

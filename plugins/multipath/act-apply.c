@@ -19,49 +19,36 @@
 
 #include "base/str.h"
 #include "common/text.h"
-#include "multipath/actions.h"
-#include "multipath/cfg.h"
+#include "multipath/apply.h"
 #include "multipath/conf.h"
 #include "multipath/daemon.h"
 #include "multipath/partitions.h"
 #include "multipath/queueing.h"
 #include "wire/json-rows.h"
 
-#define DROP_IN "storaged.conf"
-#define DROP_IN_OVERRIDES "storaged-overrides.conf"
 #define DROP_IN_RECHECK "storaged-recheck.conf"
 #define DROP_IN_KEYS "storaged-keys.conf"
 #define RECONFIGURE_MS 30000
 #define FILE_MAX (1u << 20)
 #define TOOL_DEADLINE_MS 15000
 
-/* Defaults that the node's administrator has set. */
-typedef struct Hand {
-        char (*keys)[64], (*values)[128];
-        size_t n, n_all;      /* n_all: keywords of all sections */
-        bool has_kpartx_else; /* skip_kpartx is set for arrays or LUNs */
-        bool has_own_wwids;   /* see names_own_wwids() */
-        StrList texts;        /* of its files */
-        size_t n_of_node;     /* the defaults after these are from the cluster's overrides */
-} Hand;
-
-typedef struct Apply {
-        Act *act;
-        Cfg cfg;
-        Hand hand;
-        char *conf, *overrides; /* the new drop-ins; NULL: no file */
-        char *old_conf;         /* or NULL */
-        char *dump;             /* of `multipath -t`, which has the built-in table of arrays; or NULL */
-        StrBuf notes;           /* comments at the end of the drop-in */
-        const char *retry;      /* no_path_retry of the listed LUNs, or NULL */
-        char retry_buf[CFG_NUMBER_SIZE];
-        json_object *differences;
-        bool is_real; /* not with --root: then multipath isn't run */
-} Apply;
-
 static void file_path(const Act *a, const char *name, char ret[static PATH_MAX])
 {
         (void) snprintf(ret, PATH_MAX, "%s%s", a->host->root, name);
+}
+
+int apply_read_drop_in(const Apply *p, const char *name, char **ret)
+{
+        AUTO(freep) char *path = NULL;
+        const char *root = p->act->host->root;
+        int r = str_printf(&path, "%s/etc/multipath/conf.d/%s", root, name);
+
+        if (r >= 0)
+                r = text_read(path, FILE_MAX, ret);
+        if (r < 0)
+                return error_set(p->act->err, r, "can't read the drop-ins in %s/etc/multipath/conf.d: %s", root,
+                                 strerror(-r));
+        return 0;
 }
 
 static int run_multipath(Apply *p, const char *option, const char *name, struct storaged_proc_result *ret)
@@ -160,7 +147,8 @@ static int is_hand_file(const struct dirent *e)
 
         return n > 5 && strcmp(e->d_name + n - 5, ".conf") == 0 && strcmp(e->d_name, DROP_IN) != 0 &&
                strcmp(e->d_name, DROP_IN_OVERRIDES) != 0 && strcmp(e->d_name, DROP_IN_RECHECK) != 0 &&
-               strcmp(e->d_name, DROP_IN_KEYS) != 0;
+               strcmp(e->d_name, DROP_IN_KEYS) != 0 && !str_eq(e->d_name, DROP_IN_PREVIOUS) &&
+               !str_eq(e->d_name, DROP_IN_PREVIOUS_OVERRIDES);
 }
 
 /* Reads the files in multipathd's order; later settings win. */
@@ -197,9 +185,9 @@ static const char *hand_find(const Hand *h, const char *key)
         return NULL;
 }
 
-static int is_by_hand(void *userdata, const char *key)
+bool apply_has_site_default(const Apply *p, const char *key)
 {
-        return hand_find(&((Apply *) userdata)->hand, key) != NULL;
+        return hand_find(&p->hand, key) != NULL;
 }
 
 static bool is_default_of_overrides(const Hand *h, const char *key)
@@ -266,8 +254,7 @@ static int prepare_overrides(Apply *p)
                           text[strlen(text) - 1] == '\n' ? "" : "\n");
 }
 
-/* `lun` NULL: it is not there, so any section for an array may be meant for it. */
-static bool has_site_retry(const Apply *p, const char *wwid, json_object *lun)
+bool apply_has_site_retry(const Apply *p, const char *wwid, json_object *lun)
 {
         const char *vendor = act_text(lun, "vendor"), *product = act_text(lun, "product");
         bool is_set = queueing_is_set(storaged_config_get(p->act->args, "overrides"), wwid, vendor, product);
@@ -314,7 +301,8 @@ static int decide_retry(Apply *p)
         for (size_t i = 0; r >= 0 && i < c->n_wwids; i++) {
                 json_object *lun = json_find_row(json_get(all, "luns"), "wwid", c->wwids[i]);
 
-                c->has_site_retry[i] = has_site_retry(p, c->wwids[i], lun) || note_patient_array(p, c->wwids[i], lun);
+                c->has_site_retry[i] =
+                        apply_has_site_retry(p, c->wwids[i], lun) || note_patient_array(p, c->wwids[i], lun);
         }
         return r < 0 ? r : strbuf_error(&p->notes);
 }
@@ -326,8 +314,9 @@ static int keeps_default(void *userdata, const char *key)
 
         if (str_eq(key, "recheck_wwid") && p->hand.has_own_wwids)
                 return true;
-        return is_by_hand(p, key) || (str_eq(key, "no_path_retry") && !cfg_find(&p->cfg, "", "no-path-retry") &&
-                                      !strstr(p->old_conf ?: "", "\n        no_path_retry "));
+        return apply_has_site_default(p, key) ||
+               (str_eq(key, "no_path_retry") && !cfg_find(&p->cfg, "", "no-path-retry") &&
+                !strstr(p->old_conf ?: "", "\n        no_path_retry "));
 }
 
 static int parse_config(Apply *p)
@@ -336,7 +325,8 @@ static int parse_config(Apply *p)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (text && cfg_parse(text, strlen(text), p->act->host->node, &p->cfg, &why) < 0)
-                return error_set(p->act->err, why.code ? why.code : -ENOMEM, "multipath.cfg: %s", why.text);
+                return error_set(p->act->err, why.code ? why.code : -ENOMEM, "%s: %s",
+                                 p->config_name ? p->config_name : "multipath.cfg", why.text);
         return 0;
 }
 
@@ -348,7 +338,7 @@ static int read_present(Apply *p)
 
         p->dump = result.out;
         file_path(p->act, "/etc/multipath/conf.d/" DROP_IN, path);
-        (void) text_read(path, FILE_MAX, &p->old_conf); /* replace_files() reports it */
+        (void) text_read(path, FILE_MAX, &p->old_conf); /* apply_replace_files() reports it */
         read_hand(p);
         return r;
 }
@@ -365,22 +355,30 @@ static void enforce_grouping_policy(Apply *p)
 
 static int decide_partitions(Apply *p)
 {
-        if (p->cfg.n_wwids == 0 || is_by_hand(p, "skip_kpartx") || p->hand.has_kpartx_else)
+        if (p->cfg.n_wwids == 0 || apply_has_site_default(p, "skip_kpartx") || p->hand.has_kpartx_else)
                 return 0;
         return partitions_decide(p->act, p->old_conf, &p->cfg);
+}
+
+int apply_read(Apply *p)
+{
+        int r = parse_config(p);
+
+        if (r >= 0)
+                r = read_present(p);
+        if (r >= 0)
+                enforce_grouping_policy(p);
+        return r;
 }
 
 static int prepare(Apply *p)
 {
         size_t len = 0;
         FILE *f;
-        int r = parse_config(p);
+        int r = apply_read(p);
 
-        if (r >= 0)
-                r = read_present(p);
         if (r < 0)
                 return r;
-        enforce_grouping_policy(p);
         r = decide_partitions(p) ?: decide_retry(p);
         if (r < 0)
                 return r;
@@ -412,11 +410,6 @@ static int ask_verdict(Apply *p)
         return r;
 }
 
-static bool is_same(const char *a, const char *b)
-{
-        return a == b || (a && b && strcmp(a, b) == 0);
-}
-
 static void make_directory(const Act *a, char ret[static PATH_MAX])
 {
         file_path(a, "/etc/multipath", ret);
@@ -425,35 +418,72 @@ static void make_directory(const Act *a, char ret[static PATH_MAX])
         (void) mkdir(ret, 0755);
 }
 
-static int replace_files(Apply *p, bool *ret_changed)
+typedef struct DropIn {
+        const char *name, *text; /* text NULL: no file */
+        char *path, *old;
+} DropIn;
+
+/* In the order of writing: a setting is in its new file before it leaves the old one. */
+typedef struct DropIns {
+        DropIn items[4];
+} DropIns;
+
+#define EACH_DROP_IN(d, all) \
+        for (DropIn *d = (all)->items; d < (all)->items + sizeof((all)->items) / sizeof(DropIn); d++)
+
+static void drop_ins_deinit(DropIns *all)
 {
-        char conf_path[PATH_MAX], overrides_path[PATH_MAX], dir[PATH_MAX];
-        AUTO(freep) char *old_conf = NULL, *old_overrides = NULL;
-        int r;
+        EACH_DROP_IN(d, all)
+        {
+                free(d->path);
+                free(d->old);
+        }
+}
+
+int apply_replace_files(Apply *p, bool *ret_changed)
+{
+        AUTO(drop_ins_deinit)
+        DropIns all = { { { DROP_IN_PREVIOUS, p->previous },
+                          { DROP_IN_PREVIOUS_OVERRIDES, p->previous_overrides },
+                          { DROP_IN, p->conf },
+                          { DROP_IN_OVERRIDES, p->overrides } } };
+        char dir[PATH_MAX];
+        int r = 0;
 
         make_directory(p->act, dir);
-        (void) snprintf(conf_path, sizeof(conf_path), "%.4000s/%s", dir, DROP_IN);
-        (void) snprintf(overrides_path, sizeof(overrides_path), "%.4000s/%s", dir, DROP_IN_OVERRIDES);
-        r = text_read(conf_path, FILE_MAX, &old_conf);
-        if (r >= 0)
-                r = text_read(overrides_path, FILE_MAX, &old_overrides);
-        if (r < 0) /* the old ones could not be restored */
-                return error_set(p->act->err, r, "can't read the drop-ins in %s: %s", dir, strerror(-r));
-        *ret_changed = !is_same(old_conf, p->conf) || !is_same(old_overrides, p->overrides);
+        *ret_changed = false;
+        EACH_DROP_IN(d, &all)
+        {
+                r = str_printf(&d->path, "%s/%s", dir, d->name);
+                if (r >= 0)
+                        r = apply_read_drop_in(p, d->name, &d->old);
+                if (r < 0) /* the old ones could not be restored */
+                        return r;
+                *ret_changed |= !str_eq(d->old, d->text);
+        }
         if (!*ret_changed)
                 return 0;
-        r = text_write(conf_path, p->conf);
+        EACH_DROP_IN(d, &all)
         if (r >= 0)
-                r = text_write(overrides_path, p->overrides);
+                r = text_write(d->path, d->text);
         if (r < 0)
                 (void) error_set(p->act->err, r, "can't write the drop-ins in %s: %s", dir, strerror(-r));
         else if (p->is_real)
                 r = ask_verdict(p);
-        if (r < 0) {
-                (void) text_write(conf_path, old_conf);
-                (void) text_write(overrides_path, old_overrides);
-        }
+        if (r >= 0)
+                return 0;
+        EACH_DROP_IN(d, &all)
+        (void) text_write(d->path, d->old);
         return r;
+}
+
+void apply_reconfigure(Apply *p, bool is_changed)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        json_add_int(p->act->reply, "changed", is_changed);
+        if (is_changed && p->is_real && daemon_tell("reconfigure", RECONFIGURE_MS, &why) < 0)
+                json_add_text(p->act->reply, "warning", why.text);
 }
 
 /* --- the list of WWIDs */
@@ -553,25 +583,22 @@ static void take_up(Apply *p)
 
 static int apply(Apply *p)
 {
-        struct storaged_error why = STORAGED_ERROR_INIT;
         bool is_changed = false;
         int r = prepare(p);
 
         if (r >= 0)
-                r = replace_files(p, &is_changed);
+                r = apply_replace_files(p, &is_changed);
         if (r >= 0)
                 r = apply_wwids(p);
         if (r < 0)
                 return r;
-        json_add_int(p->act->reply, "changed", is_changed);
-        if (is_changed && p->is_real && daemon_tell("reconfigure", RECONFIGURE_MS, &why) < 0)
-                json_add_text(p->act->reply, "warning", why.text);
+        apply_reconfigure(p, is_changed);
         if (p->is_real)
                 take_up(p);
         return 0;
 }
 
-static void apply_deinit(Apply *p)
+void apply_deinit(Apply *p)
 {
         cfg_deinit(&p->cfg);
         free(p->hand.keys);
@@ -582,6 +609,8 @@ static void apply_deinit(Apply *p)
         free(p->dump);
         strbuf_deinit(&p->notes);
         free(p->overrides);
+        free(p->previous);
+        free(p->previous_overrides);
 }
 
 /* Sets one default in a drop-in of its own, unless the node's administrator has set it. */
@@ -593,6 +622,8 @@ static int add_default(Act *a, const char *drop_in, const char *key, const char 
         int r;
 
         read_hand(&p);
+        file_path(a, "/etc/multipath/conf.d/" DROP_IN_PREVIOUS, path);
+        read_hand_file(&p, path);
         file_path(a, drop_in, path);
         if (keeps_default(&p, key) || access(path, F_OK) == 0)
                 return 0;
@@ -637,6 +668,20 @@ int act_check_config(Act *a)
         AUTO(apply_deinit) Apply p = { .act = a };
 
         return parse_config(&p) ?: prepare_overrides(&p);
+}
+
+/* Replies with the no_path_retry that `config-apply` would give the last LUN of `config`, if any. */
+int act_choose_retry(Act *a)
+{
+        AUTO_JSON *ignored = json_object_new_array();
+        AUTO(apply_deinit) Apply p = { .act = a, .differences = ignored, .is_real = !a->host->root[0] };
+        int r = apply_read(&p);
+
+        if (r >= 0)
+                r = decide_retry(&p);
+        if (r >= 0 && p.cfg.n_wwids > 0 && !p.cfg.has_site_retry[p.cfg.n_wwids - 1])
+                json_add_text(a->reply, "retry", p.retry);
+        return r;
 }
 
 int act_apply(Act *a)

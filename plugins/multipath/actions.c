@@ -88,6 +88,11 @@ static const struct storaged_property apply_params[] = {
           .type = STORAGED_PROPERTY_STRING,
           .max_length = 1048576,
           .description = "WWIDs of the LUNs that hold storages." },
+        { .name = "entries",
+          .type = STORAGED_PROPERTY_STRING,
+          .max_length = 1048576,
+          .description =
+                  "A line for each LUN that Proxmox VE has an entry for, with the keywords that the entry sets." },
         { 0 },
 };
 
@@ -137,6 +142,13 @@ const struct storaged_action multipath_actions[] = {
         { .name = "config-apply",
           .summary = "Apply the cluster's multipath configuration to this node",
           .params = apply_params },
+        { .name = "config-hand-over",
+          .summary = "Leave this node's multipath configuration to Proxmox VE",
+          .params = apply_params },
+        { .name = "config-retry",
+          .summary = "Tell which no_path_retry a newly allowed LUN should get",
+          .flags = STORAGED_ACTION_READ,
+          .params = apply_params },
         { 0 },
 };
 
@@ -155,6 +167,8 @@ static const struct {
         { "lun-delete", act_delete },
         { "lun-prove", act_prove },
         { "config-apply", act_apply },
+        { "config-hand-over", act_hand_over },
+        { "config-retry", act_choose_retry },
         { "config-check", act_check_config },
         { "config-recheck", act_enable_recheck },
         { "config-keys", act_enable_keys },
@@ -167,7 +181,8 @@ static bool changes_disks(const char *name)
 {
         for (const struct storaged_action *a = multipath_actions; a->name; a++)
                 if (strcmp(a->name, name) == 0)
-                        return !(a->flags & STORAGED_ACTION_READ) && strcmp(name, "config-apply") != 0;
+                        return !(a->flags & STORAGED_ACTION_READ) && strcmp(name, "config-apply") != 0 &&
+                               strcmp(name, "config-hand-over") != 0;
         return false;
 }
 

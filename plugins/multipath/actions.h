@@ -95,6 +95,10 @@ int act_apply(Act *a);
 int act_enable_recheck(Act *a);
 int act_enable_keys(Act *a);
 int act_check_config(Act *a);
+int act_choose_retry(Act *a);
+
+/* --- act-hand-over.c */
+int act_hand_over(Act *a);
 
 /* --- act-doctor.c */
 int act_doctor(Act *a);

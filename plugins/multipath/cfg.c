@@ -330,6 +330,20 @@ static void put_value(const char *key, const char *value, char *ret, size_t size
         (void) snprintf(ret, size, "%s%s", value, strcmp(key, "path-selector") == 0 ? " 0" : "");
 }
 
+void cfg_each_setting(const Cfg *c, void (*fn)(void *userdata, const char *wwid, const char *key, const char *value),
+                      void *userdata)
+{
+        char key[40], value[136];
+
+        for (size_t i = 0; i < c->n_pairs; i++) {
+                to_underscores(c->pairs[i].key, key);
+                put_value(c->pairs[i].key, c->pairs[i].value, value, sizeof(value));
+                fn(userdata, c->pairs[i].section, key, value);
+        }
+        if (c->disables_policy_detection)
+                fn(userdata, "", "detect_pgpolicy", "no");
+}
+
 void cfg_each_default(const Cfg *c, void (*fn)(void *userdata, const char *key, const char *value), void *userdata)
 {
         char key[40], value[136];

@@ -56,5 +56,8 @@ const char *cfg_pick_retry(const Cfg *c, const char *own, const char *own_interv
  * table of arrays has `queue` for many, and takes precedence over the defaults.
  */
 void cfg_render(const Cfg *c, int (*keep)(void *userdata, const char *key), void *userdata, const char *retry, FILE *f);
+/* Calls fn for each setting that the file asks for, in multipathd's words. `wwid` is "" for a default. */
+void cfg_each_setting(const Cfg *c, void (*fn)(void *userdata, const char *wwid, const char *key, const char *value),
+                      void *userdata);
 /* Calls fn for each default in the drop-in, with multipathd's name for it. */
 void cfg_each_default(const Cfg *c, void (*fn)(void *userdata, const char *key, const char *value), void *userdata);

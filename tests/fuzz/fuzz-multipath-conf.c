@@ -12,8 +12,10 @@
 
 #include "multipath/cfg.c"
 #include "multipath/conf.c"
+#include "multipath/settings.c"
 #include "common/vpd.c"
 
+#include "core/san/multipath-entries.h"
 #include "core/san/multipath-text.h"
 #include "wire/wwid.h"
 
@@ -98,6 +100,39 @@ static void try_edit(const char *text, size_t size)
                 abort();
 }
 
+/* What was written can be parsed again, and all of storaged's own keys can be taken out. */
+static void try_entries(const char *text, size_t size)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries first = { 0 }, second = { 0 }, extras = { 0 };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        AUTO(freep) char *written = NULL;
+
+        if (multipath_entries_parse(&first, text, size, NULL) < 0)
+                return;
+        written = multipath_entries_to_text(&first);
+        if (multipath_entries_parse(&second, written, strlen(written), NULL) < 0 ||
+            multipath_entries_copy_own(&second, &extras) < 0)
+                abort();
+        (void) multipath_entries_drop_own(&second);
+        if (multipath_entries_drop_own(&second))
+                abort();
+        multipath_entries_write_missing(&second, &extras, &b);
+        multipath_entries_summarize(&second, &b);
+}
+
+/* A drop-in that was accepted comes out with the same settings. */
+static void try_settings(const char *bytes, size_t size)
+{
+        AUTO(settings_deinit) Settings first = { 0 }, second = { 0 };
+        AUTO(freep) char *text = strndup(bytes, size), *written = NULL;
+
+        if (settings_read(&first, text, NULL) < 0)
+                return;
+        written = settings_render(&first);
+        if (settings_read(&second, written, NULL) < 0 || second.n != first.n)
+                abort();
+}
+
 static int check_form(void *userdata, const char *section, const char *key, const char *value)
 {
         (void) userdata;
@@ -120,6 +155,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 try_cfg(copy, size - 1);
         else
                 (void) conf_read(copy, size - 1, check_form, NULL, NULL);
+        try_entries(copy, size - 1);
+        try_settings(copy, size - 1);
         free(copy);
         return 0;
 }

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/membership.h"
+#include "core/config/pve-features.h"
 #include "core/config/traits.h"
 #include "core/fencing/auto-fence.h"
 #include "core/fencing/follow-up.h"
@@ -469,6 +470,8 @@ static int update_record(Job *j, Fencing *f, const Roster *roster, struct storag
         plan_retries(f, roster);
         r = follow_fences(f, roster, err);
         if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog || f->is_guard_armed) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && pve_manages_multipath(c) && json_add_bool01(record, PVE_MULTIPATH_ABILITY, true) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;

@@ -26,6 +26,7 @@
 #include "core/san/lun-guests.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
+#include "core/san/multipath-pve.h"
 #include "wire/json-rows.h"
 
 #define TRIES 6u
@@ -430,6 +431,8 @@ static int begin(Job *j, LunJob *l, struct storaged_error *err)
 
         if (r >= 0)
                 r = check(l, matrix, lun, err) ?: job_lun_check_guests(j, lun, LUN_TAKEN, err);
+        if (r >= 0)
+                r = job_multipath_check_removal(j, lun, is_dead_everywhere(lun), err);
         if (r < 0)
                 return r;
         if (journal_new(l, lun) < 0)
@@ -483,10 +486,15 @@ static void removal_deinit(Removal *m)
 static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_error *err)
 {
         AUTO(removal_deinit) Removal m = { l };
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         enum step next = BLOCK;
-        int r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
+        int r;
 
         job_plan(j, (const char *const[]) { "check", "block", "flush", "delete", "unmap", "prove", NULL });
+        r = job_lock_lun_with_pve(j, l->wwid, &lock, err);
+        if (r < 0)
+                return r;
+        r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);
         if (r == -ENOENT)
                 r = begin(j, l, err);
         else if (r >= 0)

@@ -17,18 +17,19 @@
 #include "core/san/lun-guests.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
+#include "core/san/multipath-pve.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
-#define LOCK_NAME "file-multipath_cfg"
 #define FILE_WAIT_USEC (20 * USEC_PER_SEC)
 
 typedef struct Allow {
         char wwid[WWID_SIZE], *alias, *path;
         bool allow;
         StrBuf text; /* what the file becomes */
-        Fence fence; /* for the file */
+        bool is_pve; /* Proxmox VE reads the file on at least one node */
+        char *retry; /* no-path-retry of a new entry for Proxmox VE; or NULL */
         json_object *warnings;
 } Allow;
 
@@ -50,21 +51,58 @@ static void warn(Allow *a, const char *fmt, ...)
 
 /* --- the change */
 
-/* 0: the file says so already. */
-static int edit(Core *c, void *data, struct storaged_error *err)
+/* Two maps can't have one name: multipathd would ignore one of the aliases. */
+static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, struct storaged_error *err)
 {
-        AUTO(freep) char *bytes = NULL;
-        Allow *a = data;
-        size_t len = 0;
-        int r = fs_read_file(a->path, MULTIPATH_CONFIG_MAX, &bytes, &len);
+        VEC_EACH (entry, &entries->list)
+                if (a->alias && entry->wwid && str_eq(multipath_entry_get(entry, "alias"), a->alias) &&
+                    !wwid_is_same(entry->wwid, a->wwid))
+                        return error_set_param(err, -EEXIST, "alias",
+                                               "alias '%s' is already used by LUN %s: choose another one", a->alias,
+                                               entry->wwid);
+        return 0;
+}
 
-        (void) c;
+/* A new entry gets its no-path-retry in writing, because Proxmox VE would leave the array's default. */
+static int edit_for_pve(Allow *a, MultipathEntries *entries)
+{
+        bool is_new = !multipath_entries_find(entries, a->wwid);
+        MultipathEntry *entry = multipath_entries_ensure(entries, a->wwid);
+        AUTO(freep) char *text = NULL;
+
+        if (!entry || (a->alias && multipath_entry_set(entry, "alias", a->alias) < 0) ||
+            (is_new && a->retry && multipath_entry_set(entry, "no-path-retry", a->retry) < 0))
+                return -ENOMEM;
+        text = multipath_entries_to_text(entries);
+        if (!text)
+                return -ENOMEM;
+        strbuf_adds(&a->text, text);
+        return strbuf_error(&a->text) < 0 ? -ENOMEM : is_new || a->alias;
+}
+
+/* 0: the file says so already. */
+static int edit(Job *j, Allow *a, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
+        AUTO(freep) char *bytes = NULL, *decoded = NULL;
+        size_t len = 0;
+        int r = job_multipath_read(j, MULTIPATH_FILE, &bytes, &len, err);
+
+        if (r >= 0 && a->allow)
+                r = multipath_text_read(MULTIPATH_FILE, bytes, len, &decoded, err);
+        if (r >= 0 && a->allow)
+                r = multipath_entries_parse(&entries, bytes, len, NULL) < 0 ? error_oom(err)
+                                                                            : check_alias_is_free(a, &entries, err);
+        if (r < 0)
+                return r;
+
         strbuf_adds(&a->text, ""); /* the file may become empty */
-        if (r == -ENOENT)
-                r = 0;
-        if (r >= 0)
-                r = a->allow ? multipath_text_allow(bytes ? bytes : "", len, a->wwid, a->alias, &a->text)
-                             : multipath_text_disallow(bytes ? bytes : "", len, a->wwid, &a->text);
+        if (!a->allow)
+                r = multipath_text_disallow(bytes, len, a->wwid, &a->text);
+        else if (a->is_pve)
+                r = edit_for_pve(a, &entries);
+        else
+                r = multipath_text_allow(bytes, len, a->wwid, a->alias, &a->text);
         if (r == -ENOENT)
                 return error_set_param(err, r, "wwid", "LUN %s is not in multipath.cfg", a->wwid);
         return r < 0 ? error_set(err, r, "can't change %s: %s", a->path, fs_strerror(r)) : r;
@@ -85,13 +123,67 @@ static int check(Job *j, const Allow *a, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%.800s; correct %s first, nothing was changed", why.text, a->path) : 0;
 }
 
-static int write_text(Core *c, void *data, struct storaged_error *err)
+/* The new entry below the cluster's defaults, as the plugin parses it. The caller frees *ret. */
+static int describe_entry(Job *j, const Allow *a, char **ret, struct storaged_error *err)
 {
-        const Allow *a = data;
-        int r = fs_write_fenced(a->path, a->text.data, a->text.len, 0640, &a->fence);
+        AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
 
-        (void) c;
-        return r < 0 ? error_set(err, r, "can't change %s: %s", a->path, fs_strerror(r)) : 0;
+        if (r < 0)
+                return r;
+        multipath_entries_write_missing(&(MultipathEntries) { 0 }, &extras, &b);
+        strbuf_addf(&b, "wwid: %s\n", a->wwid);
+        if (a->alias)
+                strbuf_addf(&b, "\talias %s\n", a->alias);
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : error_oom(err);
+}
+
+/* Checks only the new entry, since the rest of the file is Proxmox VE's business. Sets a->retry. */
+static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
+{
+        AUTO(freep) char *config = NULL, *bytes = NULL, *overrides = NULL;
+        AUTO_JSON *reply = NULL;
+        size_t len = 0;
+        int r;
+
+        if (!multipath_is_pve_wwid(a->wwid))
+                return error_set_param(err, -EINVAL, "wwid",
+                                       "Proxmox VE manages multipath, and does not accept the WWID '%s'", a->wwid);
+        r = describe_entry(j, a, &config, err);
+        if (r >= 0)
+                r = job_multipath_read(j, MULTIPATH_OVERRIDES_FILE, &bytes, &len, err);
+        if (r >= 0)
+                r = multipath_text_read(MULTIPATH_OVERRIDES_FILE, bytes, len, &overrides, err);
+        if (r >= 0) {
+                const struct storaged_pair args[] = { { "config", config }, { "overrides", overrides } };
+                const ActionCall call = {
+                        .type = "multipath", .action = "config-retry", .args = args, .n_args = len > 0 ? 2 : 1
+                };
+
+                r = job_act_here(j, &call, &reply, err);
+        }
+        if (r < 0 || !json_get_string(reply, "retry"))
+                return r;
+        a->retry = strdup(json_get_string(reply, "retry"));
+        return a->retry ? 0 : error_oom(err);
+}
+
+/* Otherwise the LUN would get its old settings back if it is allowed again. */
+static void forget_extras(Job *j, Allow *a, const ClusterLock *lock)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(freep) char *bytes = NULL;
+        size_t len = 0;
+        int r = job_multipath_read(j, MULTIPATH_EXTRAS_FILE, &bytes, &len, &why);
+
+        strbuf_adds(&text, "");
+        if (r >= 0 && multipath_text_disallow(bytes, len, a->wwid, &text) > 0)
+                r = job_multipath_write(j, MULTIPATH_EXTRAS_FILE, text.data, text.len, lock, &why);
+        if (r < 0)
+                warn(a, "%s", why.text);
 }
 
 static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
@@ -107,23 +199,28 @@ static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
 /* 1: the file was changed. */
 static int change(Job *j, Allow *a, struct storaged_error *err)
 {
-        ClusterLock *lock = NULL;
-        int r = job_lock(j, LOCK_NAME, false, FILE_WAIT_USEC, &lock, err);
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r = 0;
 
+        a->is_pve = multipath_pve_is_anywhere(job_get_core(j));
+        if (a->is_pve && a->allow)
+                r = prepare_for_pve(j, a, err);
         if (r >= 0)
-                r = job_aside(j, edit, a, err);
-        if (r > 0) {
-                assert(a->text.data);
-                r = check(j, a, err);
-                if (r >= 0)
-                        r = cluster_lock_prove(lock, &a->fence, err);
-                if (r >= 0)
-                        r = job_aside(j, write_text, a, err);
-                if (r >= 0)
-                        r = 1;
-        }
-        (void) cluster_lock_release(lock);
-        return r;
+                r = job_lock(j, MULTIPATH_LOCK_NAME, false, FILE_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = edit(j, a, err);
+        if (r <= 0)
+                return r;
+
+        assert(a->text.data);
+        r = a->is_pve ? 0 : check(j, a, err);
+        if (r >= 0)
+                r = job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err);
+        if (r < 0)
+                return r;
+        if (a->is_pve && !a->allow)
+                forget_extras(j, a, lock);
+        return 1;
 }
 
 /* --- what the nodes make of it */
@@ -177,8 +274,10 @@ static json_object *find_seers(Job *j, Allow *a)
 static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Allow *a = data;
-        int r = check_alias(j, a, err) ?: change(j, a, err);
+        int r = check_alias(j, a, err);
 
+        if (r >= 0)
+                r = change(j, a, err);
         if (r < 0)
                 return r;
         check_applied(j, a);
@@ -201,7 +300,7 @@ static void allow_free(void *data)
 
         json_object_put(a->warnings);
         strbuf_deinit(&a->text);
-        fence_deinit(&a->fence);
+        free(a->retry);
         free(a->alias);
         free(a->path);
         free(a);

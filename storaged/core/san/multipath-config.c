@@ -2,7 +2,8 @@
 /*
  * The cluster's multipath configuration. The daemon only passes on the text (multipath-text.c); the plugin checks and
  * applies it (plugins/multipath/act-apply.c), once at a time. A change that comes meanwhile is applied next. Queries
- * wait until everything is applied.
+ * wait until everything is applied. Where Proxmox VE manages multipath, the plugin hands the node over to it instead
+ * (act-hand-over.c).
  */
 #include "core/san/multipath-config.h"
 
@@ -14,12 +15,17 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "base/vec.h"
 #include "cluster/file-cache.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
+#include "core/config/pve-features.h"
 #include "core/config/traits.h"
+#include "core/fencing/upkeep.h"
 #include "core/job/record.h"
 #include "core/san/lun.h"
+#include "core/san/multipath-pve.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -28,10 +34,28 @@
 #define APPLY_TIMEOUT_USEC (90 * USEC_PER_SEC)
 #define WAIT_USEC (15 * USEC_PER_SEC)
 #define RETRY_USEC (2 * USEC_PER_SEC)
+#define PVE_POLL_USEC (5 * USEC_PER_SEC)
+
+/* The files that an application depends on. Those from PVE_MODULE on are the node's own. */
+enum file { CONFIG, OVERRIDES, EXTRAS, PVE_MODULE, PVE_ALIASES, PVE_OVERRIDES, N_FILES };
+
+static const char *const file_names[N_FILES] = {
+        [CONFIG] = MULTIPATH_FILE,
+        [OVERRIDES] = MULTIPATH_OVERRIDES_FILE,
+        [EXTRAS] = MULTIPATH_EXTRAS_FILE,
+        [PVE_MODULE] = PVE_MULTIPATH_MODULE,
+        [PVE_ALIASES] = "/etc/multipath/conf.d/pve-aliases.conf",
+        [PVE_OVERRIDES] = "/etc/multipath/conf.d/pve-overrides.conf",
+};
 
 typedef struct Seen {
-        FsSeen files[2];
+        FsSeen files[N_FILES];
 } Seen;
+
+/* Of the plugin's action; each may be NULL. */
+typedef struct Arguments {
+        char *config, *overrides, *storage_luns, *entries;
+} Arguments;
 
 typedef struct Waiter {
         reply_fn fn;
@@ -40,7 +64,7 @@ typedef struct Waiter {
 
 struct MultipathConfig {
         Core *core;
-        char *paths[2]; /* multipath.cfg, multipath-overrides.conf */
+        char *paths[N_FILES];
         Seen seen;
         bool is_applying;
         bool is_old; /* a file has changed since the application began */
@@ -50,18 +74,24 @@ struct MultipathConfig {
         sd_event_source *timer; /* the end of their wait */
 };
 
-/* 1: at least one of the files exists; 0: none. */
+/* 1: multipath.cfg or the overrides exist; 0: neither does. */
 static int look(const MultipathConfig *m, Seen *ret)
 {
         Seen seen = { 0 };
+        bool is_used;
         int r = 0;
 
-        for (int i = 0; r >= 0 && i < 2; i++)
+        for (enum file i = CONFIG; r >= 0 && i <= OVERRIDES; i++)
                 r = file_cache_glance(m->paths[i], &seen.files[i]);
+        is_used = seen.files[CONFIG].inode != 0 || seen.files[OVERRIDES].inode != 0;
+        if (r >= 0 && is_used)
+                r = file_cache_glance(m->paths[EXTRAS], &seen.files[EXTRAS]);
         if (r < 0)
                 return r;
+        for (enum file i = PVE_MODULE; is_used && i < N_FILES; i++)
+                (void) fs_look(m->paths[i], &seen.files[i]); /* the plugin reports what it can't read */
         *ret = seen;
-        return seen.files[0].inode != 0 || seen.files[1].inode != 0;
+        return is_used;
 }
 
 /* A busy cluster directory may not answer in time, and no event tells when it does. */
@@ -89,6 +119,14 @@ static void answer_waiters(MultipathConfig *m)
         }
 }
 
+/* The node's record must show the other nodes that Proxmox VE has taken over here. */
+static void follow_handover(Core *c)
+{
+        if (!json_get_bool(json_get(c->node_records, c->node), PVE_MULTIPATH_ABILITY, false))
+                duty_want(c, &fencing_duty, 0);
+        duty_want(c, &multipath_migrate_duty, 0);
+}
+
 static void on_applied(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         MultipathConfig *m = userdata;
@@ -106,6 +144,8 @@ static void on_applied(void *userdata, const Reply *reply, const struct storaged
                 if (json_get_bool(m->result, "changed", false))
                         log_info("multipath: the cluster's configuration was applied");
                 luns_touch(m->core, "all");
+                if (json_get_bool(m->result, "pve", false))
+                        follow_handover(m->core);
         }
         if (m->is_old)
                 apply(m);
@@ -114,21 +154,26 @@ static void on_applied(void *userdata, const Reply *reply, const struct storaged
 }
 
 /* *ret stays NULL if there is no file. */
-static int read_text(const MultipathConfig *m, int i, char **ret, struct storaged_error *err)
+static int read_text(const MultipathConfig *m, enum file i, char **ret, MultipathEntries *entries,
+                     struct storaged_error *err)
 {
         AUTO(freep) char *bytes = NULL;
         size_t len = 0;
         int r = fs_read_file(m->paths[i], MULTIPATH_CONFIG_MAX, &bytes, &len);
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
 
-        if (i == 0 && (r >= 0 || r == -ENOENT) && multipath_text_check(bytes ?: "", len, &ignored) >= 0)
-                ignored_report("multipath.cfg", &ignored);
+        if (i == CONFIG && (r >= 0 || r == -ENOENT) && multipath_text_check(bytes ?: "", len, &ignored) >= 0)
+                ignored_report(MULTIPATH_FILE, &ignored);
         if (r == -ENOENT)
                 return 0;
         if (r < 0)
                 return error_set(err, r, "can't read %s: %s", m->paths[i], fs_strerror(r));
-        return i == 0 ? multipath_text_read_cfg("multipath.cfg", bytes, len, ret, err)
-                      : multipath_text_read("multipath-overrides.conf", bytes, len, ret, err);
+        if (i == OVERRIDES)
+                return multipath_text_read(file_names[i], bytes, len, ret, err);
+        r = multipath_text_read_cfg(file_names[i], bytes, len, ret, err);
+        if (r >= 0 && multipath_entries_parse(entries, bytes, len, NULL) < 0)
+                return error_oom(err);
+        return r;
 }
 
 /* A volume group may be on a partition that this node has not seen yet. NULL: out of memory. */
@@ -148,38 +193,80 @@ static char *list_storage_luns(const Core *c)
         return strlist_join(&luns, ",");
 }
 
+static void arguments_deinit(Arguments *a)
+{
+        free(a->config);
+        free(a->overrides);
+        free(a->storage_luns);
+        free(a->entries);
+}
+
+/* For `config-hand-over` if Proxmox VE manages multipath, else for `config-apply`. */
+static int read_arguments(const MultipathConfig *m, bool is_pve, Arguments *a, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries file = { 0 }, extras = { 0 };
+        AUTO(freep) char *file_text = NULL, *extras_text = NULL;
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int r = read_text(m, CONFIG, &file_text, &file, err);
+
+        if (r >= 0)
+                r = read_text(m, OVERRIDES, &a->overrides, NULL, err);
+        if (r >= 0)
+                r = read_text(m, EXTRAS, &extras_text, &extras, err);
+        if (r < 0)
+                return r;
+
+        if (is_pve)
+                a->config = TAKE(extras_text);
+        else
+                a->storage_luns = list_storage_luns(m->core);
+        if (!file_text)
+                return 0;
+
+        if (is_pve) {
+                multipath_entries_summarize(&file, &b);
+                strbuf_addc(&b, '\n');
+                a->entries = strbuf_take(&b);
+                return a->entries ? 0 : error_oom(err);
+        }
+        /* Proxmox VE on another node may have deleted keys from the file. */
+        strbuf_adds(&b, file_text);
+        multipath_entries_write_missing(&file, &extras, &b);
+        a->config = strbuf_take(&b);
+        return a->config ? 0 : error_oom(err);
+}
+
 static void apply(MultipathConfig *m)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(freep) char *config = NULL, *overrides = NULL, *luns = list_storage_luns(m->core);
-        struct storaged_pair args[3];
-        ActionCall call = { .type = "multipath",
-                            .action = "config-apply",
-                            .args = args,
-                            .is_direct = true,
-                            .timeout_usec = APPLY_TIMEOUT_USEC };
-        char **texts[] = { &config, &overrides };
-        static const char *const names[] = { "config", "overrides" };
+        AUTO(arguments_deinit) Arguments a = { 0 };
+        struct storaged_pair args[4];
+        ActionCall call = { .type = "multipath", .args = args, .is_direct = true, .timeout_usec = APPLY_TIMEOUT_USEC };
+        bool is_pve;
 
         assert(!m->is_applying);
         m->is_old = false;
         (void) look(m, &m->seen);
-        for (int i = 0; i < 2; i++) {
-                if (read_text(m, i, texts[i], &err) < 0) {
-                        (void) snprintf(m->error, sizeof(m->error), "%s", err.text);
-                        log_error("multipath: %s", err.text);
-                        if (err.code == -ETIMEDOUT) {
-                                m->seen = (Seen) { 0 };
-                                look_again(m);
-                        }
-                        answer_waiters(m);
-                        return;
+        is_pve = pve_manages_multipath(m->core);
+        if (read_arguments(m, is_pve, &a, &err) < 0) {
+                (void) snprintf(m->error, sizeof(m->error), "%s", err.text);
+                log_error("multipath: %s", err.text);
+                if (err.code == -ETIMEDOUT) {
+                        m->seen = (Seen) { 0 };
+                        look_again(m);
                 }
-                if (*texts[i])
-                        args[call.n_args++] = (struct storaged_pair) { names[i], *texts[i] };
+                answer_waiters(m);
+                return;
         }
-        if (luns && luns[0])
-                args[call.n_args++] = (struct storaged_pair) { "storage-luns", luns };
+        if (a.config)
+                args[call.n_args++] = (struct storaged_pair) { "config", a.config };
+        if (a.overrides)
+                args[call.n_args++] = (struct storaged_pair) { "overrides", a.overrides };
+        if (a.storage_luns && a.storage_luns[0])
+                args[call.n_args++] = (struct storaged_pair) { "storage-luns", a.storage_luns };
+        if (a.entries)
+                args[call.n_args++] = (struct storaged_pair) { "entries", a.entries };
+        call.action = is_pve ? "config-hand-over" : "config-apply";
         m->is_applying = true;
         action_run(m->core, &call, on_applied, m);
 }
@@ -197,6 +284,9 @@ void multipath_config_freshen(Core *c)
                 look_again(m);
         if (r < 0 || (r == 0 && record_exists(&c->paths, RECORD_MULTIPATH_APPLIED, NULL) <= 0))
                 return;
+        /* No event tells that Proxmox VE was upgraded, or that it has written its drop-ins. */
+        if (r > 0 && (schema_is_beside_pve(c->schema) || now.files[PVE_MODULE].inode != 0))
+                duty_want(c, &multipath_config_duty, PVE_POLL_USEC);
         if (memcmp(&now, &m->seen, sizeof(now)) == 0 && (m->result || m->error[0] || m->is_applying))
                 return;
         if (m->is_applying) {
@@ -287,14 +377,14 @@ json_object *multipath_config_to_json(const Core *c)
 int multipath_config_new(MultipathConfig **ret, Core *c)
 {
         AUTO(multipath_config_freep) MultipathConfig *m = calloc(1, sizeof(*m));
-        int r;
+        int r = 0;
 
         if (!m)
                 return -ENOMEM;
         m->core = c;
-        r = str_printf(&m->paths[0], "%s/multipath.cfg", c->paths.cluster);
-        if (r >= 0)
-                r = str_printf(&m->paths[1], "%s/multipath-overrides.conf", c->paths.cluster);
+        for (enum file i = CONFIG; r >= 0 && i < N_FILES; i++)
+                r = i < PVE_MODULE ? str_printf(&m->paths[i], "%s/%s", c->paths.cluster, file_names[i])
+                                   : str_printf(&m->paths[i], "%s%s", c->paths.root, file_names[i]);
         if (r < 0)
                 return r;
         *ret = TAKE(m);
@@ -313,8 +403,8 @@ MultipathConfig *multipath_config_free(MultipathConfig *m)
                 m->waiters.items[i].fn(m->waiters.items[i].userdata, NULL, &err);
         VEC_DEINIT(&m->waiters);
         json_object_put(m->result);
-        free(m->paths[0]);
-        free(m->paths[1]);
+        for (enum file i = CONFIG; i < N_FILES; i++)
+                free(m->paths[i]);
         free(m);
         return NULL;
 }

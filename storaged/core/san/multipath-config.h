@@ -15,11 +15,14 @@ int multipath_config_new(MultipathConfig **ret, Core *c);
 MultipathConfig *multipath_config_free(MultipathConfig *m);
 DEFINE_CLEANUP(MultipathConfig *, multipath_config_free)
 
-/* Applies the files if they have changed, by their times. Cheap: two stat() calls. */
+/* Applies the files if they have changed, by their times. Cheap: a few stat() calls. */
 void multipath_config_freshen(Core *c);
 /* Applies the files when they change. */
 extern const Duty multipath_config_duty;
-/* {"applied", "differences", "added", "pruned", "error"?}: how the last application ended; new reference or NULL. */
+/*
+ * How the last application ended: {"applied", "differences", "added", "pruned", "error"?}. Where Proxmox VE manages
+ * multipath, "pve" and "kept" take the place of the lists of WWIDs. New reference or NULL.
+ */
 json_object *multipath_config_to_json(const Core *c);
 /* The same once an application under way has ended, or after 15 s. fn is called once, maybe before this returns. */
 void multipath_config_query(Core *c, reply_fn fn, void *userdata);

@@ -187,6 +187,18 @@ static void find_section(const TextFile *t, const char *wwid, size_t *ret_head, 
         }
 }
 
+/* Whether a header at the end needs an empty line first: only that ends the last section for Proxmox VE. */
+static bool ends_in_section(const SectionEdit *e)
+{
+        const TextFile *t = &e->text;
+        const char *raw = str_eq(t->encoding, "UTF-8") ? e->bytes : t->text;
+
+        for (size_t i = t->n_lines; i-- > 0;)
+                if (!is_comment(&t->lines[i]))
+                        return raw[t->lines[i].offset] != '\r' && raw[t->lines[i].offset] != '\n';
+        return false;
+}
+
 int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const char *alias, StrBuf *ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
@@ -199,7 +211,7 @@ int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const 
         find_section(&e.text, wwid, &head, &old);
         to = section_edit_after(&e, (unsigned) (old < n ? old + 1 : head < n ? head + 1 : n));
         if (head == n)
-                strbuf_addf(to, "wwid: %s\n", wwid);
+                strbuf_addf(to, "%swwid: %s\n", ends_in_section(&e) ? "\n" : "", wwid);
         if (alias)
                 strbuf_addf(to, "\talias %s\n", alias);
         if (alias && old < n)

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import main, wait_until
 from labcase import LabCase
 from labkit import cluster, net, node, san
+from pvemultipath import MODULE, OLD_FILE, generate
 
 NODES = (1, 2)
 UNTIL_EMPTY = "until dmsetup deps {wwid} | grep -q '^0 dep'; do sleep 0.1; done"  # multipathd has failed to remove the map with its last path
@@ -376,6 +377,35 @@ while usable() != 4:
         self.must(1, f"pvesm vg add {wwid} --vgname fresh", timeout=180)
         for n in NODES:
             self.assertIn(f"/dev/mapper/{wwid}", self.must(n, "pvs --noheadings -o pv_name -S vg_name=fresh"))
+
+    def test_handover_to_proxmox_ve_keeps_each_setting(self):
+        first, second = self.new_lun()[1], self.new_lun()[1]
+        files = f"{MODULE} /etc/multipath/conf.d/pve-aliases.conf /etc/multipath/conf.d/previous-storaged.conf"
+
+        def settings():
+            """Of each node: what multipath makes of all its files, and the maps that result."""
+            for n in NODES:
+                self.assertNotIn("error", self.must(n, "pvesm lun multipath"))
+            return [self.must(n, "multipath -t | sed -n '/^defaults/,/^}/p; /^multipaths/,$p'; dmsetup table db; dmsetup table logs") for n in NODES]
+
+        self.addCleanup(self.on, 1, ": > /etc/pve/multipath.cfg; rm /etc/pve/multipath-storaged.cfg; pvesm lun multipath")
+        self.must(1, "cat > /etc/pve/multipath.cfg", stdin=OLD_FILE.format(a=first, b=second).encode())
+        for n in NODES:
+            self.addCleanup(self.on, n, f"rm -f {files}")
+            wait_until(lambda n=n: self.on(n, "dmsetup table db && dmsetup table logs")[0] == 0, f"the aliases on node {n}", 60, 0.5)
+        before = settings()
+        self.assertRegex(before[0], r'alias "db"[^}]*prio "alua"[^}]*no_path_retry 60')
+        for n in NODES:
+            self.must(n, f"install -D /dev/null {MODULE}")
+            self.assertEqual(settings(), before, f"after the upgrade of node {n}")
+        wait_until(lambda: "no-path-retry 60" in self.must(1, "cat /etc/pve/multipath.cfg"), "the conversion", 90, 0.5)
+        self.assertEqual(settings(), before, "after the conversion")
+        generated = generate(self.must(1, "cat /etc/pve/multipath.cfg"))
+        for n in NODES:
+            self.must(n, "cat > /etc/multipath/conf.d/pve-aliases.conf && multipathd reconfigure", stdin=generated.encode())
+        self.assertEqual(settings(), before, "after Proxmox VE has generated its drop-in")
+        self.assertNotRegex(self.must(2, "cat /etc/multipath/conf.d/*storaged.conf"), "alias|no_path_retry")
+        self.tell("during", before[0][before[0].index("multipaths {"):])
 
     def test_path_grouping_policy_applies_with_alua_priorities(self):
         """multipath-tools 0.9.6 and later would group these paths by priority, whatever the configured policy is."""

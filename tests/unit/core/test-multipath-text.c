@@ -81,13 +81,18 @@ static void allow_keeps_other_lines(void **state)
                 { "", A, NULL, "wwid: " A "\n\n" },
                 { "", A, "x", "wwid: " A "\n\talias x\n\n" },
                 { "# my\xfc words", A, NULL, "# my\xfc words\nwwid: " A "\n\n" },
-                { "\xef\xbb\xbfwhat: ever\r\n", A, "x", "\xef\xbb\xbfwhat: ever\r\nwwid: " A "\r\n\talias x\r\n\r\n" },
+                { "\xef\xbb\xbfwhat: ever\r\n", A, "x",
+                  "\xef\xbb\xbfwhat: ever\r\n\r\nwwid: " A "\r\n\talias x\r\n\r\n" },
                 { "wwid: " A "\n\tprio alua\n\talias old\n\tfailback 5\n", A, "x",
                   "wwid: " A "\n\tprio alua\n\talias x\n\tfailback 5\n" },
                 { "wwid: 0x600A098000000000000000000000ABCD\n\tprio alua\n", A, "x",
                   "wwid: 0x600A098000000000000000000000ABCD\n\talias x\n\tprio alua\n" },
                 { "wwid: " A "\n\talias old\n\tprio alua\n", A, NULL, NULL },
                 { "wwid: " A "\n\talias old", A, "x", "wwid: " A "\n\talias x\n" },
+                { "wwid: " B "\n\talias y", A, NULL, "wwid: " B "\n\talias y\n\nwwid: " A "\n\n" },
+                { "wwid: " B "\n# end\n", A, NULL, "wwid: " B "\n# end\n\nwwid: " A "\n\n" },
+                { "wwid: " B "\n\t\n", A, NULL, "wwid: " B "\n\t\n\nwwid: " A "\n\n" },
+                { "wwid: " B "\n\n# next\n", A, NULL, "wwid: " B "\n\n# next\nwwid: " A "\n\n" },
                 { "wwid: " A, A, "x", "wwid: " A "\n\talias x\n" },
         };
 
@@ -137,7 +142,7 @@ static void utf16_becomes_utf8(void **state)
                 file[3 + 2 * i] = '\0';
         }
         assert_int_equal(multipath_text_allow(file, 2 * sizeof(ascii), A, NULL, &b), 1);
-        assert_string_equal(b.data, "defaults: x\n\tprio alua\n\nwwid: " B "\nwwid: " A "\n\n");
+        assert_string_equal(b.data, "defaults: x\n\tprio alua\n\nwwid: " B "\n\nwwid: " A "\n\n");
 }
 
 int main(void)

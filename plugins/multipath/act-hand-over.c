@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The action `config-hand-over` takes the place of `config-apply` where Proxmox VE manages multipath. It generates
+ * nothing from multipath.cfg or the overrides, and leaves the list of WWIDs alone.
+ *
+ * No LUN may change its settings because of the upgrade. So our old drop-ins get names that sort before Proxmox VE's,
+ * and a setting leaves them only once something else provides it. Dropping an alias earlier would rename the map twice.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "multipath/apply.h"
+#include "multipath/settings.h"
+#include "wire/json-rows.h"
+
+#define PVE_ALIASES "pve-aliases.conf"
+#define PVE_OVERRIDES "pve-overrides.conf"
+
+typedef struct Handover {
+        Apply apply;
+        Settings kept;
+        Settings of_pve;        /* what Proxmox VE has generated for single LUNs */
+        json_object *inventory; /* of this node's LUNs */
+        int error;              /* of add_extra() */
+} Handover;
+
+static void handover_deinit(Handover *h)
+{
+        apply_deinit(&h->apply);
+        settings_deinit(&h->kept);
+        settings_deinit(&h->of_pve);
+        json_object_put(h->inventory);
+}
+
+static int read_settings(const Apply *p, const char *name, Settings *to)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *text = NULL;
+        int r = apply_read_drop_in(p, name, &text);
+
+        if (r < 0)
+                return r;
+        r = settings_read(to, text, &why);
+        return r < 0 ? error_set(p->act->err, r, "/etc/multipath/conf.d/%s: %s", name, why.text) : 0;
+}
+
+static void add_extra(void *userdata, const char *wwid, const char *key, const char *value)
+{
+        Handover *h = userdata;
+
+        if (settings_set(&h->kept, wwid, key, value, true) < 0)
+                h->error = -ENOMEM;
+}
+
+/* The rest of the LUN's line in the argument `entries`, which lists the keys that its entry sets; NULL: no entry. */
+static const char *find_entry(const char *entries, const char *wwid)
+{
+        while (*entries) {
+                const char *rest = str_skip(entries, wwid);
+
+                if (rest && (*rest == ' ' || *rest == '\n'))
+                        return rest;
+                entries += strcspn(entries, "\n");
+                entries += *entries == '\n';
+        }
+        return NULL;
+}
+
+/* A no_path_retry that storaged had chosen itself, and that the LUN's entry does not have. */
+static bool is_retry_still_needed(const Handover *h, const char *wwid)
+{
+        json_object *lun = json_find_row(json_get(h->inventory, "luns"), "wwid", wwid);
+
+        if (settings_find(&h->of_pve, wwid, "no_path_retry"))
+                return true; /* that is outdated, or from a misread entry, and is about to go */
+        /* Ours would overrule what has since been set for the LUN's array, which is known only while the LUN is there.
+         */
+        return !*act_text(lun, "vendor") || !apply_has_site_retry(&h->apply, wwid, lun);
+}
+
+static bool is_still_needed(const Handover *h, const Setting *s)
+{
+        const char *entries = storaged_config_get(h->apply.act->args, "entries"), *entry;
+
+        if (!s->wwid[0])
+                return !apply_has_site_default(&h->apply, s->key);
+        if (!entries) /* Proxmox VE never deletes multipath.cfg, so its absence says nothing about the LUN */
+                return true;
+        entry = find_entry(entries, s->wwid);
+        if (!entry)
+                return false;
+        if (s->is_from_cluster || (!str_eq(s->key, "alias") && !str_eq(s->key, "no_path_retry")))
+                return true;
+        if (memmem(entry, strcspn(entry, "\n"), s->key, strlen(s->key)))
+                return !settings_find(&h->of_pve, s->wwid, s->key); /* until Proxmox VE has generated it */
+        return str_eq(s->key, "no_path_retry") && is_retry_still_needed(h, s->wwid);
+}
+
+static int decide_settings(Handover *h)
+{
+        Apply *p = &h->apply;
+        size_t n_needed = 0;
+        int r = read_settings(p, DROP_IN_PREVIOUS, &h->kept);
+
+        if (r >= 0)
+                r = read_settings(p, DROP_IN, &h->kept);
+        if (r < 0)
+                return r;
+        cfg_each_setting(&p->cfg, add_extra, h);
+        if (h->error < 0 || h->kept.n == 0)
+                return h->error;
+
+        /* It may be an administrator's file of that name. What can't be read only keeps our settings for longer. */
+        (void) read_settings(p, PVE_ALIASES, &h->of_pve);
+        *p->act->err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = act_collect(p->act, NULL, false, &h->inventory);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < h->kept.n; i++)
+                if (is_still_needed(h, &h->kept.items[i]))
+                        h->kept.items[n_needed++] = h->kept.items[i];
+        h->kept.n = n_needed;
+        if (n_needed == 0)
+                return 0;
+        p->previous = settings_render(&h->kept);
+        return p->previous ? 0 : -ENOMEM;
+}
+
+/* Our copy of the overrides stays until Proxmox VE has written its own. */
+static int decide_overrides(Apply *p)
+{
+        const char *wanted = storaged_config_get(p->act->args, "overrides");
+        AUTO(freep) char *of_pve = NULL;
+        int r = apply_read_drop_in(p, PVE_OVERRIDES, &of_pve);
+
+        if (r < 0 || of_pve || !wanted || !wanted[strspn(wanted, " \t\r\n")])
+                return r;
+        r = apply_read_drop_in(p, DROP_IN_OVERRIDES, &p->previous_overrides);
+        if (r < 0 || p->previous_overrides)
+                return r;
+        return apply_read_drop_in(p, DROP_IN_PREVIOUS_OVERRIDES, &p->previous_overrides);
+}
+
+static void report(const Handover *h, json_object *reply)
+{
+        json_object *rows = json_object_new_array();
+
+        for (size_t i = 0; i < h->kept.n; i++) {
+                json_object *row = json_push_object(rows);
+
+                json_add_text(row, "wwid", h->kept.items[i].wwid);
+                json_add_string(row, "key", h->kept.items[i].key);
+                json_add_string(row, "value", h->kept.items[i].value);
+        }
+        json_add_new(reply, "kept", rows);
+        json_add_int(reply, "pve", 1);
+}
+
+int act_hand_over(Act *a)
+{
+        AUTO(handover_deinit)
+        Handover h = { .apply = { .act = a,
+                                  .config_name = "multipath-storaged.cfg",
+                                  .differences = json_object_new_array(),
+                                  .is_real = !a->host->root[0] } };
+        bool is_changed = false;
+        int r;
+
+        json_add_new(a->reply, "differences", h.apply.differences);
+        r = apply_read(&h.apply);
+        if (r >= 0)
+                r = decide_settings(&h);
+        if (r >= 0)
+                r = decide_overrides(&h.apply);
+        if (r >= 0)
+                r = apply_replace_files(&h.apply, &is_changed);
+        if (r < 0)
+                return r;
+        apply_reconfigure(&h.apply, is_changed);
+        report(&h, a->reply);
+        return 0;
+}

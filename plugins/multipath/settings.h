@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The defaults and the settings of single LUNs in a drop-in for multipathd, as a flat list. Pure; fuzzed. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include <storaged/error.h>
+
+typedef struct Setting {
+        char wwid[256]; /* "" for a default */
+        char key[256], value[256];
+        bool is_from_cluster; /* from multipath-storaged.cfg */
+} Setting;
+
+typedef struct Settings {
+        Setting *items;
+        size_t n;
+} Settings;
+
+void settings_deinit(Settings *s);
+/* Borrowed, or NULL. */
+const Setting *settings_find(const Settings *s, const char *wwid, const char *key);
+/* Adds or replaces one. 0 or -ENOMEM. */
+int settings_set(Settings *s, const char *wwid, const char *key, const char *value, bool is_from_cluster);
+/*
+ * Adds the settings of a drop-in; `text` may be NULL. Those that settings_render() has marked as from the cluster are
+ * left out, so that they go when they are deleted there. -EINVAL: a syntax error, or another kind of section.
+ */
+int settings_read(Settings *s, const char *text, struct storaged_error *err);
+/* The text of a drop-in. The caller frees it; NULL: out of memory. */
+char *settings_render(const Settings *s);
