@@ -9,7 +9,7 @@ static const Param storage_params[] = { P_STORAGE, P_END };
 static const Param status_params[] = {
         { .name = "content",
           .type = PARAM_LIST,
-          .complete = "images rootdir iso vztmpl backup snippets import",
+          .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol",
           .text = "Only storages that can hold this content." },
         { .name = "enabled", .type = PARAM_BOOLEAN, .text = "Only enabled storages." },
         { .name = "format", .type = PARAM_BOOLEAN, .text = "Include the image formats (json and yaml only)." },
@@ -22,7 +22,7 @@ static const Param status_params[] = {
 static const Param list_params[] = {
         P_STORAGE,
         { .name = "content",
-          .complete = "images rootdir iso vztmpl backup snippets import",
+          .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol",
           .text = "Only this content." },
         { .name = "vmid", .type = PARAM_INTEGER, .text = "Only volumes of this guest." },
         P_HUMAN,
@@ -85,7 +85,7 @@ static const Param free_params[] = {
                 { .name = "content",                                                                              \
                   .type = PARAM_LIST,                                                                             \
                   .flags = PARAM_PROPERTY,                                                                        \
-                  .complete = "images rootdir iso vztmpl backup snippets import none",                            \
+                  .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol none",     \
                   .text = "What the storage can hold." },                                                         \
                 { .name = "nodes",                                                                                \
                   .type = PARAM_LIST,                                                                             \

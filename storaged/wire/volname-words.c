@@ -18,6 +18,10 @@ static const Word content_words[] = {
         { "snippets", STORAGED_CONTENT_SNIPPETS },
         { "import", STORAGED_CONTENT_IMPORT },
         { "none", STORAGED_CONTENT_NONE },
+        /* The volume types (volname-types.h) come last, because the first word of a bit is its name. */
+        { "vm-vol", STORAGED_CONTENT_IMAGES },
+        { "vm-state", STORAGED_CONTENT_IMAGES },
+        { "ct-vol", STORAGED_CONTENT_ROOTDIR },
         { NULL, 0 },
 };
 static const Word format_words[] = {

@@ -223,7 +223,8 @@ static void get_next_id(Request *r)
 
 /* --- tables */
 
-static const char *const contents[] = { "images", "rootdir", "iso", "vztmpl", "backup", "snippets", "import", NULL };
+static const char *const contents[] = { "images", "rootdir", "iso",      "vztmpl", "backup", "snippets",
+                                        "import", "vm-vol",  "vm-state", "ct-vol", NULL };
 static const char *const formats[] = { "raw", "qcow2", "vmdk", "subvol", NULL };
 static const char *const details[] = { "guest", "holders", "snapshots", NULL };
 static const char *const guest_types[] = { "qemu", "lxc", NULL };

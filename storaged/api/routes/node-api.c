@@ -10,6 +10,7 @@
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
 #include "wire/json.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 #include "core/config/config.h"
@@ -88,6 +89,25 @@ static bool is_visible(void *request, const char *id)
         return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", id);
 }
 
+/* The filter's mask does not tell the volume types of one content apart. */
+static bool is_listed(void *request, const char *id)
+{
+        const Request *r = request;
+        const char *wanted = request_get(r, "content");
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        const StorageConfig *s;
+
+        if (!is_visible(request, id))
+                return false;
+        s = wanted ? config_find(r->core->config, id) : NULL;
+        if (!s || strlist_split(&words, wanted, ",; ") < 0)
+                return true;
+        for (size_t i = 0; i < words.n; i++)
+                if (content_list_allows(storage_config_get(s, "content"), words.items[i]))
+                        return true;
+        return words.n == 0;
+}
+
 static void list_status(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -99,7 +119,7 @@ static void list_status(Request *r)
                 .with_formats = params_get_bool(&r->params, "format", false),
                 .as_text = true,
                 .target = target,
-                .is_visible = is_visible,
+                .is_visible = is_listed,
         };
 
         if (target && str_eq(target, "localhost"))
@@ -192,8 +212,8 @@ static void get_info(Request *r)
                 request_reply_take(r, info);
 }
 
-static const char *const content_values[] = { "images",   "rootdir", "iso",  "vztmpl", "backup",
-                                              "snippets", "import",  "none", NULL };
+static const char *const content_values[] = { "images", "rootdir", "iso",    "vztmpl",   "backup", "snippets",
+                                              "import", "none",    "vm-vol", "vm-state", "ct-vol", NULL };
 
 static const ParamSpec status_params[] = {
         { .name = "content",

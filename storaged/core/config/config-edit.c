@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 typedef struct Edit {
@@ -43,6 +44,7 @@ static const struct storaged_pair *find_given(const Edit *e, const char *key)
 /* Known to the type, and `none` only alone. `value` is sorted and separated by commas. */
 static int check_contents(const Edit *e, const char *value, struct storaged_error *err)
 {
+        bool has_whole_luns = e->type->naming == STORAGED_NAMING_ISCSI || e->type->naming == STORAGED_NAMING_LUN;
         StrList words = STRLIST_INIT;
         int r;
 
@@ -50,7 +52,7 @@ static int check_contents(const Edit *e, const char *value, struct storaged_erro
         for (size_t i = 0; r == 0 && i < words.n; i++) {
                 uint32_t bit = content_from_string(words.items[i]);
 
-                if (!(bit & e->type->contents))
+                if (!(bit & e->type->contents) || (has_whole_luns && str_eq(words.items[i], "vm-state")))
                         r = error_set_param(err, -EINVAL, "content",
                                             "content type '%s' is not supported by storage type '%s'", words.items[i],
                                             e->type->name);
@@ -92,6 +94,19 @@ static bool is_settled(const StorageConfig *s, const char *key)
         return storage_config_get(s, key) && (!p->is_default || str_eq(s->id, CONFIG_LOCAL_ID));
 }
 
+/* Replaces *value by the list without its redundant volume types. */
+static int tidy_contents(char **value)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        char *tidy = strlist_split(&words, *value, ",") < 0 ? NULL : content_list_join(&words);
+
+        if (!tidy)
+                return -ENOMEM;
+        free(*value);
+        *value = tidy;
+        return 0;
+}
+
 /* Checks one given pair, normalises it, and adds it to `s`. */
 static int take_pair(const Edit *e, size_t i, StorageConfig *s, struct storaged_error *err)
 {
@@ -119,6 +134,8 @@ static int take_pair(const Edit *e, size_t i, StorageConfig *s, struct storaged_
         r = property_normalize(p, e->pairs[i].value, &value, err);
         if (r == 0)
                 r = check_meaning(e, key, value, err);
+        if (r == 0 && str_eq(key, "content"))
+                r = tidy_contents(&value);
         return r < 0 ? r : storage_config_add(s, key, value, 0, 0);
 }
 

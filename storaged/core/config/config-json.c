@@ -73,7 +73,7 @@ static json_object *value_to_json(const StorageConfig *s, const ConfigPair *p)
 
 static json_object *content_to_json(const StorageConfig *s)
 {
-        AUTO(freep) char *text = content_mask_to_text(s->contents);
+        const char *text = s->contents != 0 ? storage_config_get(s, "content") : "";
         StrList words = STRLIST_INIT;
         json_object *a = NULL;
 

@@ -14,6 +14,7 @@
 #include "core/config/config-parts.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 int storage_config_new(StorageConfig **ret, const char *id, const char *type_name, const Type *type, unsigned line)
@@ -253,9 +254,9 @@ static int reject_line(StorageConfig *s, const SectionPair *p, SectionFile *f, c
 
 static int read_content(StorageConfig *s, const SectionPair *p, SectionFile *f, unsigned *empty_line)
 {
+        AUTO(strlist_deinit) StrList supported = STRLIST_INIT;
         StrList words = STRLIST_INIT;
         AUTO(freep) char *text = NULL;
-        uint32_t mask = 0;
         int r;
 
         r = split_list(p, &words);
@@ -269,7 +270,7 @@ static int read_content(StorageConfig *s, const SectionPair *p, SectionFile *f, 
                         return reject_line(s, p, f, reason);
                 }
                 if (bit & s->type->contents)
-                        mask |= bit;
+                        r = strlist_adds(&supported, words.items[i]);
                 else
                         r = section_file_warn(
                                 f, p->line,
@@ -279,11 +280,11 @@ static int read_content(StorageConfig *s, const SectionPair *p, SectionFile *f, 
         strlist_deinit(&words);
         if (r < 0)
                 return r;
-        if (mask == 0) {
+        if (supported.n == 0) {
                 *empty_line = *empty_line ? *empty_line : p->line;
                 return keep_line(s, p);
         }
-        text = content_mask_to_text(mask);
+        text = content_list_join(&supported);
         return text ? storage_config_add(s, p->key, text, p->line, 0) : -ENOMEM;
 }
 

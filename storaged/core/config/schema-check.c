@@ -13,6 +13,7 @@
 
 #include "base/parse.h"
 #include "base/str.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 #define LENGTH(a) (sizeof(a) / sizeof((a)[0]))
@@ -189,7 +190,7 @@ static const char *check_dir_override(const char *s)
                 return "expected CONTENT=DIRECTORY";
         memcpy(word, s, n);
         word[n] = '\0';
-        if ((content_from_string(word) & STORAGED_CONTENT_ANY) == 0)
+        if ((content_from_string(word) & STORAGED_CONTENT_ANY) == 0 || content_is_volume_type(word))
                 return "expected CONTENT=DIRECTORY with a content type such as iso or backup";
         s += n + 1;
         if (*s == '\0' || *s == '/')

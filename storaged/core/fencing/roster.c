@@ -319,6 +319,8 @@ int roster_make_record(bool has_watchdog, json_object **ret)
         /* For core/volume/lock.c. It is kept here because an earlier release rewrites this record without it. */
         if (json_add_bool01(o, "volume-locks", true) < 0)
                 return -ENOMEM;
+        if (json_add_bool01(o, "volume-types", true) < 0) /* for core/storage/definition.c */
+                return -ENOMEM;
         *ret = TAKE(o);
         return 0;
 }

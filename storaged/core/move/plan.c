@@ -17,6 +17,7 @@
 #include "core/storage/status.h"
 #include "host/args.h"
 #include "wire/image/image.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 /* After a mirror, the guest sees the disk's size and not what the target has rounded it up to. */
@@ -119,6 +120,7 @@ static bool check_storage(Plan *p)
 {
         const char *id = p->target->id;
         uint32_t content = p->source->name.content;
+        const char *volume_type;
 
         if (str_eq(id, p->from->id) && !p->stat->is_thin && !storage_is_thin(p->from))
                 return refuse_same_storage(p);
@@ -138,6 +140,11 @@ static bool check_storage(Plan *p)
         if (!(p->to->contents & content))
                 return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
                               "storage '%s' does not hold content '%s'", id, content_to_string(content));
+        volume_type = volume_type_of(content, p->source->volid + strcspn(p->source->volid, ":") + 1, p->old_format);
+        if (content_is_volume_type(volume_type) && storage_config_get(p->to, "content") &&
+            !content_list_allows(storage_config_get(p->to, "content"), volume_type))
+                return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
+                              "storage '%s' does not hold content '%s'", id, volume_type);
         if (p->target->inactive)
                 return refuse(p, OBSTACLE_UNUSABLE, "see `pvesm doctor`", "storage '%s' is not active: %s", id,
                               p->target->inactive);

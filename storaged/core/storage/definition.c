@@ -15,6 +15,7 @@
 #include "base/macro.h"
 #include "base/vec.h"
 #include "cluster/lock.h"
+#include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
 #include "core/config/secret.h"
@@ -33,6 +34,7 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/on-remove.h"
+#include "wire/volname-types.h"
 
 #define LOCK_NAME "file-storage_cfg"
 #define ANNOUNCED_WAIT_USEC (180 * USEC_PER_SEC) /* longer than the lock of a program that has died */
@@ -144,6 +146,34 @@ static void edit_find_late(Edit *e)
         }
 }
 
+/* Release 0.4.0 ignores a content line with a volume type, and would give the storage its default contents. */
+static int check_volume_types(const Edit *e, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        const StorageConfig *s = config_find(e->after, e->id);
+        const char *content = s && pairs_get(&e->pairs, "content") ? storage_config_get(s, "content") : NULL;
+        const Member *members;
+        bool has_volume_type = false;
+        size_t n = 0;
+
+        if (content && strlist_split(&words, content, ",") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < words.n; i++)
+                has_volume_type |= content_is_volume_type(words.items[i]);
+        if (!has_volume_type)
+                return 0;
+
+        members = membership_get_members(e->core->members, &n);
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !json_get_bool(json_get(e->core->node_records, m->name), "volume-types", false))
+                        return error_set_param(
+                                err, -EOPNOTSUPP, "content",
+                                "node '%s' does not know the content '%s': upgrade storaged there, or use "
+                                "images and rootdir",
+                                m->name, content);
+        return 0;
+}
+
 static int make_text(Edit *e, struct storaged_error *err)
 {
         const Core *c = e->core;
@@ -169,7 +199,7 @@ static int make_text(Edit *e, struct storaged_error *err)
         if (config_parse(c->schema, e->text, strlen(e->text), &e->after) < 0)
                 return error_set(err, -ENOMEM, "storage '%s': out of memory", e->id);
         edit_find_late(e);
-        return 0;
+        return check_volume_types(e, err);
 }
 
 /* --- the plugin's checks */

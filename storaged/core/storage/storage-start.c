@@ -20,6 +20,11 @@ static int add_value(Core *c, json_object *config, const StorageConfig *s, const
                 if (r < 0)
                         return r;
         }
+        if (p && str_eq(pair->key, "content") && s->contents != 0) { /* plugins do not know the volume types */
+                placed = content_mask_to_text(s->contents);
+                if (!placed)
+                        return -ENOMEM;
+        }
         return json_add_string(config, pair->key, placed ? placed : pair->value);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "host/worker/rows.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 #define LAST_BYTES_MAX (1u << 20)
@@ -17,19 +18,20 @@
 typedef struct ListFilter {
         struct storaged_list_filter filter;
         uint32_t *vmids;
+        uint32_t whole_contents; /* those that were asked for by their own name */
+        StrList volume_types;    /* those that were asked for; plugins do not know them */
 } ListFilter;
 
 static void list_filter_deinit(ListFilter *f)
 {
         free(f->vmids);
+        strlist_deinit(&f->volume_types);
 }
 
-static int list_filter_contents(json_object *words, uint32_t *ret, struct storaged_error *err)
+static int list_filter_contents(ListFilter *f, json_object *words, struct storaged_error *err)
 {
-        uint32_t mask = 0;
-
         if (!words) {
-                *ret = STORAGED_CONTENT_ANY;
+                f->filter.contents = STORAGED_CONTENT_ANY;
                 return 0;
         }
         for (size_t i = 0; json_object_is_type(words, json_type_array) && i < json_object_array_length(words); i++) {
@@ -39,10 +41,21 @@ static int list_filter_contents(json_object *words, uint32_t *ret, struct storag
                 if (bit == 0)
                         return error_set_param(err, -EINVAL, "contents", "unknown content type '%.64s'",
                                                word ? word : "");
-                mask |= bit;
+                if (!content_is_volume_type(word))
+                        f->whole_contents |= bit;
+                else if (strlist_adds(&f->volume_types, word) < 0)
+                        return -ENOMEM;
         }
-        *ret = mask;
+        f->filter.contents = f->whole_contents;
+        if (f->volume_types.n > 0) /* a subvolume without its container may be listed under `images` */
+                f->filter.contents |= STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR;
         return 0;
+}
+
+static bool list_filter_passes(const ListFilter *f, const struct storaged_volume *v)
+{
+        return f->volume_types.n == 0 || (v->content & f->whole_contents) ||
+               strlist_has(&f->volume_types, volume_type_of(v->content, v->volname, v->format));
 }
 
 static int compare_vmids(const void *a, const void *b)
@@ -70,11 +83,12 @@ static int list_filter_init(ListFilter *f, json_object *args, struct storaged_er
         qsort(f->vmids, n, sizeof(*f->vmids), compare_vmids);
         f->filter.container_vmids = f->vmids;
         f->filter.n_container_vmids = n;
-        return list_filter_contents(json_get(args, "contents"), &f->filter.contents, err);
+        return list_filter_contents(f, json_get(args, "contents"), err);
 }
 
 typedef struct Listing {
         const char *storage;
+        const ListFilter *filter;
         Rows rows;
 } Listing;
 
@@ -96,7 +110,9 @@ static int list_row(void *userdata, const struct storaged_volume *volume)
         Listing *l = userdata;
         struct storaged_volume v;
 
-        return volume_copy(volume, &v) ? rows_add(&l->rows, l->storage, &v) : -EBADMSG;
+        if (!volume_copy(volume, &v))
+                return -EBADMSG;
+        return list_filter_passes(l->filter, &v) ? rows_add(&l->rows, l->storage, &v) : 0;
 }
 
 static int row_error(Call *c, int r)
@@ -141,7 +157,7 @@ static void last_keep(uint64_t stamp, const char *filter, const char *rows, size
 static int list_all(Call *c, rows_flush_fn flush)
 {
         AUTO(list_filter_deinit) ListFilter f = { 0 };
-        AUTO(listing_deinit) Listing l = { .storage = c->target->storage };
+        AUTO(listing_deinit) Listing l = { .storage = c->target->storage, .filter = &f };
         int r;
 
         r = list_filter_init(&f, c->args, c->err);

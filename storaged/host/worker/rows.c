@@ -10,6 +10,7 @@
 
 #include "wire/json.h"
 #include "wire/space.h"
+#include "wire/volname-types.h"
 #include "wire/volname.h"
 
 /* Keys are passed as JSON, with comma and colon, so that ten thousand rows need not escape the same words. */
@@ -45,6 +46,8 @@ void row_write(StrBuf *b, const char *storage, const struct storaged_volume *v, 
         jsonw_object_begin(b);
         add_volid(b, storage, v->volname);
         add_text(b, ",\"content\":", content_to_string(v->content));
+        if (!path) /* a row of a list */
+                add_text(b, ",\"vtype\":", volume_type_of(v->content, v->volname, v->format));
         add_text(b, ",\"format\":", v->format);
         if (v->bytes != STORAGED_SIZE_UNKNOWN)
                 add_uint(b, ",\"size\":", v->bytes);

@@ -77,7 +77,8 @@ static void a_row_has_all_that_is_known(void **state)
                                     "\"protected\":1,\"approximate-size\":1,\"path\":\"/p\"}");
         strbuf_deinit(&b);
         row_write(&b, "st", &least, NULL);
-        assert_string_equal(b.data, "{\"volid\":\"st:x\",\"content\":\"images\",\"format\":\"raw\"}");
+        assert_string_equal(b.data,
+                            "{\"volid\":\"st:x\",\"content\":\"images\",\"vtype\":\"vm-vol\",\"format\":\"raw\"}");
 }
 
 static void a_name_too_long_is_cut(void **state)

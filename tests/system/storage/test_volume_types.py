@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The content types, keys and parameters that came with Proxmox VE 9.3."""
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from harness import DaemonTest, main
+
+
+class VolumeTypes(DaemonTest):
+    def test_content_is_stored_as_proxmox_ve_does(self):
+        self.d.add_dir("st", content="vm-vol,iso")
+        for given, stored in (("vm-state,ct-vol", "ct-vol,vm-state"), ("vm-vol,images,ct-vol", "ct-vol,images")):
+            self.d.pvesm("set", "st", "--content", given)
+            self.assertIn(f"\tcontent {stored}\n", Path(self.root, "etc/pve/storage.cfg").read_text("utf-8"))
+            self.assertEqual(self.d.get("/storage/st")["content"], stored)
+        self.assertIn("0 warnings", self.d.pvesm("config", "check").out)
+
+    def test_status_filters_by_volume_type(self):
+        for name, content in (("all", "images"), ("disks", "vm-vol"), ("states", "vm-state"), ("cts", "ct-vol")):
+            self.d.add_dir(name, content=content)
+        for content, wanted in (("images", "all disks states"), ("vm-vol", "all disks"), ("vm-state", "all states"), ("ct-vol", "cts"), ("rootdir", "cts")):
+            found = {row["storage"] for row in self.d.get("/nodes/localhost/storage", content=content)}
+            self.assertEqual(found - {"local"}, set(wanted.split()), content)
+
+    def test_lists_have_the_type_and_filter_by_it(self):
+        self.d.add_dir("st", content="vm-vol,ct-vol,iso")
+        self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.raw", "1M")
+        self.d.pvesm("alloc", "st", "100", "vm-100-state-s1.raw", "1M")
+        os.makedirs(self.d.path("st:300/subvol-300-disk-0.subvol"))
+        Path(self.d.path("st:iso/a.iso")).touch()
+        types = {"st:100/vm-100-disk-0.raw": "vm-vol", "st:100/vm-100-state-s1.raw": "vm-state", "st:300/subvol-300-disk-0.subvol": "ct-vol", "st:iso/a.iso": "iso"}
+        self.assertEqual({row["volid"]: row["vtype"] for row in self.d.get("/nodes/localhost/storage/st/content")}, types)
+        for content in ("vm-vol", "vm-state", "ct-vol", "iso,vm-state"):
+            rows = self.d.get("/nodes/localhost/storage/st/content", content=content)
+            self.assertEqual(sorted(row["vtype"] for row in rows), content.split(","))
+
+    def test_a_disk_is_not_moved_to_a_storage_for_states(self):
+        self.d.add_dir("st", content="vm-vol")
+        self.d.add_dir("states", content="vm-state")
+        self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.raw", "1M")
+        said = self.d.pvesm("move", "st:100/vm-100-disk-0.raw", "states", check=False)
+        self.assertIn("does not hold content 'vm-vol'", said.err + said.out)
+
+
+if __name__ == "__main__":
+    main()
