@@ -120,6 +120,12 @@ static const Param add_params[] = {
         P_END,
 };
 
+static const Param remove_params[] = {
+        P_STORAGE,
+        { .name = "digest", .text = "Refuse if storage.cfg no longer has this digest." },
+        P_END,
+};
+
 static const Param set_params[] = {
         P_STORAGE,
         { .name = "delete", .type = PARAM_LIST, .text = "Properties to reset to their default." },
@@ -269,7 +275,7 @@ const Verb pve_verbs[] = {
           .run = run_add },
         { .name = "remove",
           .text = "Remove the definition of a storage. Its data is kept.",
-          .params = storage_params,
+          .params = remove_params,
           .flags = VERB_PVE,
           .method = "DELETE",
           .path = "/storage/{storage}",

@@ -172,6 +172,10 @@ const char *wwid_in_volid(const char *volid)
                 return "";
         (void) sscanf(name, ":%*[0-9].%*[0-9].%*[0-9].%n", &n);
         name += n;
+        n = 0;
+        (void) sscanf(name, "dm-uuid-part%*[0-9]-mpath-%n", &n);
+        if (n > 0)
+                return name + n;
         return str_skip(name, "scsi-") ?: str_skip(name, "dm-uuid-mpath-") ?: name;
 }
 

@@ -14,8 +14,8 @@
 #include "wire/json.h"
 
 #define REPOID "storaged"
-#define APIVER 15 /* version of Proxmox VE's storage API that this one is compatible with */
-#define APIAGE 6
+#define APIVER 17 /* version of Proxmox VE's storage API that this one is compatible with */
+#define APIAGE 8
 #define OPENAPI_MAX (8u << 20)
 
 static void get_root(Request *r)

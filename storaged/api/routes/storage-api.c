@@ -32,7 +32,7 @@ static int collect_pairs(const Request *r, Pairs *ret)
                 struct storaged_pair pair = { r->params.items[i].name, r->params.items[i].value };
                 bool is_word = str_eq(pair.key, is_update ? "revision" : "dry-run");
 
-                for (size_t k = is_update; words[k]; k++) /* core refuses `type` in an update */
+                for (size_t k = 0; words[k]; k++)
                         is_word = is_word || str_eq(words[k], pair.key);
                 if (!is_word && !(str_eq(r->params.items[i].name, "nodes") && means_all_nodes(r)) &&
                     VEC_PUSH(ret, pair) < 0)
@@ -75,10 +75,15 @@ static void update_storage(Request *r)
                                     .is_forced = params_get_bool(&r->params, "force", false) };
         AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
         const char *list = request_get(r, "delete");
+        const StorageConfig *s = config_find(r->core->config, change.id);
+        const char *type = request_get(r, "type");
         Pairs pairs = { 0 };
 
-        if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
-            (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
+        if (s && type && !str_eq(type, s->type_name)) {
+                request_fail_status(r, 400, "type", "storage '%s' is of type '%s', not '%s'", s->id, s->type_name,
+                                    type);
+        } else if (collect_pairs(r, &pairs) < 0 || (list && strlist_split(&remove, list, ",; ") < 0) ||
+                   (means_all_nodes(r) && !strlist_has(&remove, "nodes") && strlist_adds(&remove, "nodes") < 0)) {
                 request_fail(r, -ENOMEM, NULL);
         } else {
                 change.pairs = pairs.items;
@@ -112,7 +117,8 @@ static void remove_storage(Request *r)
         if (params_get_bool(&r->params, "dry-run", false))
                 removal_preview_query(r->core, request_get(r, "storage"), request_on_guests, r);
         else
-                definition_remove(r->core, request_get(r, "storage"), request_on_storage_removed, r);
+                definition_remove_checked(r->core, request_get(r, "storage"), request_get(r, "digest"),
+                                          request_on_storage_removed, r);
 }
 
 static void list_guests(Request *r)
@@ -214,6 +220,7 @@ static const ParamSpec add_params[] = {
 static const ParamSpec update_params[] = {
         { .name = "delete", .flags = PARAM_LIST, .description = "Properties to delete." },
         { .name = "digest", .max_length = 64, .description = "Fail if storage.cfg no longer has this SHA-1 digest." },
+        { .name = "type", .max_length = 63, .description = "Fail if the storage has another type." },
         { .name = "revision", .max_length = 64, .description = "Fail with 409 if the storage has another revision." },
         PROPERTY_LISTS,
         PROPERTY_FILES,
@@ -223,6 +230,7 @@ static const ParamSpec update_params[] = {
 
 static const ParamSpec remove_params[] = {
         { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only report its volumes and guests." },
+        { .name = "digest", .max_length = 64, .description = "Fail if storage.cfg no longer has this SHA-1 digest." },
         { 0 },
 };
 

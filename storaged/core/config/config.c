@@ -319,7 +319,7 @@ static int add_value(StorageConfig *s, const Property *property, const char *val
 }
 
 /* Sets *empty_line to the first content line that has no supported content. */
-static int read_pair(StorageConfig *s, const SectionPair *p, SectionFile *f, unsigned *empty_line)
+static int read_pair(const Schema *schema, StorageConfig *s, const SectionPair *p, SectionFile *f, unsigned *empty_line)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const Property *property = type_find_property(s->type, p->key);
@@ -327,6 +327,8 @@ static int read_pair(StorageConfig *s, const SectionPair *p, SectionFile *f, uns
         char reason[256];
         int r;
 
+        if (!property && schema_is_beside_pve(schema)) /* its release may be newer than our tables */
+                return keep_line(s, p);
         if (!property)
                 (void) snprintf(reason, sizeof(reason), "unknown property '%.80s' for type '%.64s'", p->key,
                                 s->type_name);
@@ -421,7 +423,7 @@ static int read_section(StorageConfig **ret, const Schema *schema, const Section
                 const SectionPair *p = &section->pairs[i];
 
                 if (type)
-                        r = read_pair(s, p, f, &empty_line);
+                        r = read_pair(schema, s, p, f, &empty_line);
                 else if (strlen(p->value) != p->value_len)
                         r = section_file_warn(f, p->line,
                                               "storage '%s': the value of '%.80s' has a NUL byte; this line is ignored",

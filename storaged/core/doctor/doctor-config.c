@@ -4,10 +4,12 @@
 
 #include "base/ignored.h"
 #include "core/config/config.h"
+#include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/doctor/doctor.h"
 #include "core/ha/store/store.h"
 #include "core/monitor/notify-file.h"
+#include "core/volume/managed.h"
 #include "wire/json.h"
 
 static void add_file(void *userdata, const char *file, const IgnoredLines *list)
@@ -31,6 +33,31 @@ static void add_file(void *userdata, const char *file, const IgnoredLines *list)
                            list->n - DOCTOR_ROWS_MAX);
 }
 
+static int list_managed(Core *c, void *ids, struct storaged_error *err)
+{
+        return managed_list(&c->paths, ids, err);
+}
+
+/* Beside Proxmox VE an unknown key is no mistake. But on a managed storage it is storaged that should act on it. */
+static void check_keys_of_managed(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports a cluster directory that fails */
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (!schema_is_beside_pve(d->core->schema) || job_aside(d->job, list_managed, &ids, &ignored) < 0)
+                return;
+        for (size_t i = 0; i < ids.n; i++) {
+                const StorageConfig *s = config_find(d->core->config, ids.items[i]);
+
+                for (size_t k = 0; s && s->type && k < s->n_pairs; k++)
+                        if (s->pairs[k].is_unknown && !type_find_property(s->type, s->pairs[k].key))
+                                doctor_row(d, "warning", "UNKNOWN_PROPERTY", s->id,
+                                           "upgrade storaged, or remove the property",
+                                           "storaged manages this storage, but does not know its property '%s'",
+                                           s->pairs[k].key);
+        }
+}
+
 void check_config(Doctor *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -44,6 +71,7 @@ void check_config(Doctor *d)
                         (void) job_notify_file_read(d->job, &why);
                 (void) job_ha_store_load(d->job, &ha, &why);
         }
+        check_keys_of_managed(d);
         ignored_each(add_file, d);
         if (d->core->is_config_old || d->core->is_config_unknown)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, "see storaged's log", "storage.cfg can't be read");

@@ -710,7 +710,12 @@ void definition_update(Core *c, const DefinitionChange *change, reply_fn fn, voi
 
 void definition_remove(Core *c, const char *id, reply_fn fn, void *userdata)
 {
-        DefinitionChange change = { .id = id };
+        definition_remove_checked(c, id, NULL, fn, userdata);
+}
+
+void definition_remove_checked(Core *c, const char *id, const char *digest, reply_fn fn, void *userdata)
+{
+        DefinitionChange change = { .id = id, .digest = digest };
 
         edit_begin(c, locked_edit, EDIT_REMOVE, &change, fn, userdata);
 }

@@ -20,7 +20,7 @@ class Envelope(DaemonTest):
         self.assertEqual(r.status, 200)
         self.assertIn("application/json", r.headers["Content-Type"])
         self.assertEqual(set(r.json), {"data"})
-        self.assertEqual((r.data["apiver"], r.data["apiage"]), (15, 6))
+        self.assertEqual((r.data["apiver"], r.data["apiage"]), (17, 8))
         self.assertTrue(r.data["version"])
 
     def test_errors_have_a_reason(self):
@@ -33,7 +33,7 @@ class Envelope(DaemonTest):
 
     def test_extjs_reports_errors_in_the_body(self):
         r = self.d.request("GET", "/version", base="/api2/extjs")
-        self.assertEqual((r.status, r.json["success"], r.json["data"]["apiver"]), (200, 1, 15))
+        self.assertEqual((r.status, r.json["success"], r.json["data"]["apiver"]), (200, 1, 17))
         r = self.d.request("GET", "/storage/nosuch", base="/api2/extjs")
         self.assertEqual((r.status, r.json["success"]), (200, 0))
         self.assertIn("nosuch", r.json["message"])
@@ -352,7 +352,7 @@ class OneShot(DaemonTest):
         r = run(program, "--root", self.root, "--node", "n1", "--once", "GET", "/version")
         status, body = r.out.split("\n", 1)
         self.assertIn("200", status)
-        self.assertEqual(json.loads(body)["data"]["apiver"], 15)
+        self.assertEqual(json.loads(body)["data"]["apiver"], 17)
         r = run(program, "--root", self.root, "--node", "n1", "--once", "GET", "/nosuch", check=False)
         self.assertIsNone(json.loads(r.out.split("\n", 1)[1])["data"])
 

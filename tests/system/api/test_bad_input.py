@@ -27,7 +27,7 @@ class BadInput(DaemonTest):
         try:
             if self.d.is_running():
                 self.assertEqual((self.state(), os.listdir(self.outside)), self.before, "something has changed")
-                self.assertEqual(self.d.get("/version")["apiver"], 15, "it still answers")
+                self.assertEqual(self.d.get("/version")["apiver"], 17, "it still answers")
         finally:
             super().tearDown()
 
@@ -234,7 +234,7 @@ class BadInput(DaemonTest):
             s.connect(self.d.socket)
             s.sendall(b"POST /api2/json/storage HTTP/1.1\r\nContent-Length: 100\r\n\r\nty")
             stuck.append(s)
-        self.assertEqual(self.d.get("/version")["apiver"], 15)
+        self.assertEqual(self.d.get("/version")["apiver"], 17)
         for s in stuck:
             s.close()
 

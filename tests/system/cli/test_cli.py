@@ -184,7 +184,7 @@ class Verbs(DaemonTest):
         self.assertEqual((answer["version"], answer["release"]), (version, version.rpartition(".")[0]))
 
     def test_apiinfo_and_help(self):
-        self.assertEqual(self.d.pvesm("apiinfo").out, "APIVER 15\nAPIAGE 6\n")
+        self.assertEqual(self.d.pvesm("apiinfo").out, "APIVER 17\nAPIAGE 8\n")
         text = self.d.pvesm("help").out
         for verb in ("add", "alloc", "free", "list", "status", "path", "scan", "export", "import", "prune-backups", "set",
                      "remove", "apiinfo", "info", "config", "resize", "clone", "template", "snapshot"):

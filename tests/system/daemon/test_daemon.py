@@ -20,7 +20,7 @@ MEASURES = 4  # windows of silence that are tried for: what the last request set
 class Citizen(DaemonTest):
     def test_ready_means_ready(self):
         self.assertIn("READY=1", "\n".join(self.d.notified))
-        self.assertEqual(self.d.get("/version")["apiver"], 15)
+        self.assertEqual(self.d.get("/version")["apiver"], 17)
 
     def test_clean_stop_tells_and_removes_its_socket(self):
         self.d.process.terminate()
@@ -48,11 +48,11 @@ class Citizen(DaemonTest):
         r = run(os.path.join(BUILD, "storaged"), "--root", self.root, "--node", "n1", check=False, timeout=DEADLINE)
         self.assertNotEqual(r.rc, 0)
         self.assertTrue(r.err.strip())
-        self.assertEqual(self.d.get("/version")["apiver"], 15, "the first one is unharmed")
+        self.assertEqual(self.d.get("/version")["apiver"], 17, "the first one is unharmed")
 
     def test_the_socket_of_a_killed_one_is_taken_over(self):
         self.d.kill()
-        self.assertEqual(self.start_daemon().get("/version")["apiver"], 15)
+        self.assertEqual(self.start_daemon().get("/version")["apiver"], 17)
 
     def test_modes(self):
         self.d.add_dir("st")

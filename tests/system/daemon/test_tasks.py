@@ -285,7 +285,7 @@ class Tasks(DaemonTest):
             c = UnixConnection(self.d.socket)
             c.request("GET", f"/api2/json{self.d.task(upid)}/status?wait=20&seen={seq + 100000}")
             connections.append(c)
-        self.assertEqual(self.d.get("/version")["apiver"], 15, "30 waiting clients hold nobody up")
+        self.assertEqual(self.d.get("/version")["apiver"], 17, "30 waiting clients hold nobody up")
         peer.connection.sendall(b"y" * 7 * MiB)
         peer.close()
         self.d.done(upid)

@@ -169,7 +169,7 @@ class Crash(DaemonTest):
         r = self.refused(self.d.request("POST", self.d.at("st", "/content"), {"vmid": 100, "filename": "", "size": "4"}), FAILED)
         self.assertIn("st", r.message)
         self.assertTrue(self.d.is_running())
-        self.assertEqual(self.d.get("/version")["apiver"], 15)
+        self.assertEqual(self.d.get("/version")["apiver"], 17)
         wait_until(lambda: self.d.request("GET", self.d.at("st", "/content")).status == 200, "the next call works", 60)
         self.assertEqual(self.d.volids("st"), [])
 

@@ -45,5 +45,28 @@ class VolumeTypes(DaemonTest):
         self.assertIn("does not hold content 'vm-vol'", said.err + said.out)
 
 
+class Keys(DaemonTest):
+    def test_a_change_may_name_the_type_and_a_removal_the_digest(self):
+        self.d.add_dir("st", content="iso")
+        stale = self.d.get("/storage/st")["digest"]
+        self.d.pvesm("set", "st", "--type", "dir", "--content", "images")
+        self.cli_refused(self.d.pvesm("set", "st", "--type", "nfs", check=False), text="is of type 'dir', not 'nfs'")
+        self.cli_refused(self.d.pvesm("remove", "st", "--digest", stale, check=False), text="detected modified configuration")
+        self.d.pvesm("remove", "st", "--digest", self.d.get("/storage/st")["digest"])
+        self.assertEqual(self.d.request("GET", "/storage/st").status, 404)
+
+    def test_an_unknown_key_beside_proxmox_ve_counts_only_if_managed(self):
+        self.d.stop()
+        for name in ("usr/bin/pveversion", "etc/pve/priv/storaged/managed/ours"):
+            Path(self.root, name).parent.mkdir(parents=True, exist_ok=True)
+            Path(self.root, name).touch()
+        text = "".join(f"dir: {name}\n\tpath /{name}\n\tdisable\n\tlater-key 1\n\n" for name in ("ours", "theirs"))
+        Path(self.root, "etc/pve/storage.cfg").write_text(text, "utf-8")
+        self.d = self.start_daemon()
+        self.assertIn("0 warnings", self.d.pvesm("config", "check").out)
+        rows = [row for row in self.d.get("/nodes/localhost/doctor") if "later-key" in row["summary"]]
+        self.assertEqual([(row["code"], row["object"]) for row in rows], [("UNKNOWN_PROPERTY", "ours")])
+
+
 if __name__ == "__main__":
     main()

@@ -58,10 +58,10 @@ static void answers_have_the_envelope(void **state)
         AUTO_JSON *extjs = once("GET", "/api2/extjs/version", NULL, 200);
 
         (void) state;
-        assert_int_equal(json_get_int(json_get(version, "data"), "apiver", 0), 15);
+        assert_int_equal(json_get_int(json_get(version, "data"), "apiver", 0), 17);
         assert_null(json_get(version, "success"));
         assert_int_equal(json_get_int(extjs, "success", 0), 1);
-        assert_int_equal(json_get_int(json_get(extjs, "data"), "apiage", 0), 6);
+        assert_int_equal(json_get_int(json_get(extjs, "data"), "apiage", 0), 8);
 }
 
 static void refusals_have_the_envelope(void **state)

@@ -129,8 +129,8 @@ static void expect(const char *request, size_t len, bool half_close, const char 
 static void requests_are_answered(void **state)
 {
         (void) state;
-        EXPECT(GET("/api2/json/version"), " 200 ", "\"apiver\":15");
-        EXPECT_END(GET("/api2/json/version"), " 200 ", "\"apiver\":15");
+        EXPECT(GET("/api2/json/version"), " 200 ", "\"apiver\":17");
+        EXPECT_END(GET("/api2/json/version"), " 200 ", "\"apiver\":17");
         EXPECT(GET("/api2/json/nope"), " 404 ", "not found");
         EXPECT(GET("/index.html"), " 404 ", "starts at /api2/json");
         EXPECT("DELETE /api2/json/version HTTP/1.1\r\nHost: x\r\n\r\n", "Allow: GET", "use GET");

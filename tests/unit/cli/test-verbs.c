@@ -99,7 +99,7 @@ static void all_commands_of_proxmox_ve_are_there(void **state)
                 "pvesm free <volume> [OPTIONS]",
                 "pvesm list <storage> [OPTIONS]",
                 "pvesm set <storage> [OPTIONS]",
-                "pvesm remove <storage>",
+                "pvesm remove <storage> [OPTIONS]",
                 "pvesm prune-backups <storage> [OPTIONS]",
                 "pvesm status [OPTIONS]",
                 "pvesm scan nfs <server> [OPTIONS]",

@@ -96,11 +96,23 @@ static void invalid_wwid_is_refused(void **state)
         }
 }
 
+static void lun_of_a_volume(void **state)
+{
+        static const char *const volumes[] = { "san:3600a", "san:0.0.1.scsi-3600a", "san:0.0.1.dm-uuid-mpath-3600a",
+                                               "san:0.0.1.dm-uuid-part12-mpath-3600a" };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(volumes) / sizeof(volumes[0]); i++)
+                assert_string_equal(wwid_in_volid(volumes[i]), "3600a");
+        assert_true(wwid_is_same(wwid_in_volid("fabric:nvme-eui.0025385b71b0c1d2"), "eui.0025385b71b0c1d2"));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_spelling_is_one_lun),
                 cmocka_unit_test(invalid_wwid_is_refused),
+                cmocka_unit_test(lun_of_a_volume),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
