@@ -200,10 +200,15 @@ void show_status(Cli *c, json_object *data)
 static const struct {
         const char *verb, *first, *second;
 } scan_rows[] = {
-        { "scan nfs", "path", "options" },    { "scan cifs", "share", "description" },
-        { "scan iscsi", "target", "portal" }, { "scan lvm", "vg", NULL },
-        { "scan lvmthin", "lv", NULL },       { "scan zfs", "pool", NULL },
-        { "scan nvme", "target", "portal" },  { "scan glusterfs", "volname", NULL },
+        { "scan nfs", "path", "options" },
+        { "scan cifs", "share", "description" },
+        { "scan iscsi", "target", "portal" },
+        { "scan lvm", "vg", NULL },
+        { "scan lvmthin", "lv", NULL },
+        { "scan zfs", "pool", NULL },
+        { "scan nvme", "target", "portal" },
+        { "scan glusterfs", "volname", NULL },
+        { "scan nvmeof", "subsysnqn", "portals" },
 };
 
 void show_scan(Cli *c, json_object *data)
@@ -219,6 +224,20 @@ void show_scan(Cli *c, json_object *data)
                         return;
                 }
         show_object(c, data);
+}
+
+void show_san_luns(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { .title = "WWID", .key = "wwid" },         { .title = "Device", .key = "devpath" },
+                { .title = "Size", .key = "size" },         { .title = "Transport", .key = "transport" },
+                { .title = "State", .key = "state" },       { .title = "Active", .key = "paths-active" },
+                { .title = "Paths", .key = "paths-total" }, { .title = "Multipath", .key = "multipath" },
+                { .title = "Usage", .key = "usage" },
+        };
+
+        (void) c;
+        table(columns, N(columns), data, false);
 }
 
 /* --- prune-backups */

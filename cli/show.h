@@ -15,6 +15,7 @@ void show_locks(Cli *c, json_object *data);
 void show_migration(Cli *c, json_object *data);
 void show_object(Cli *c, json_object *data);
 void show_path(Cli *c, json_object *data);
+void show_san_luns(Cli *c, json_object *data);
 void show_scan(Cli *c, json_object *data);
 void show_schema(Cli *c, json_object *data);
 void show_reclaimed(Cli *c, json_object *data);

@@ -63,46 +63,46 @@ static const Param free_params[] = {
 #define PASSWORD(name_) { .name = (name_), .type = PARAM_SECRET, .flags = PARAM_PROPERTY, .text = PASSWORD_TEXT }
 
 /* The properties that pvesm has to know: it reads files, asks for secrets, joins lists and lets flags stand alone. */
-#define P_PROPERTIES                                                                                              \
-        PASSWORD("password"), PASSWORD("mutual-password"), PASSWORD("discovery-password"),                        \
-                PASSWORD("discovery-mutual-password"), PASSWORD("dhchap-secret"), PASSWORD("dhchap-ctrl-secret"), \
-                { .name = "encryption-key",                                                                       \
-                  .type = PARAM_FILE,                                                                             \
-                  .flags = PARAM_AUTOGEN | PARAM_PROPERTY,                                                        \
-                  .hint = "file | autogen",                                                                       \
-                  .complete = "file",                                                                             \
-                  .text = "File with the encryption key; `autogen` creates a new key." },                         \
-                { .name = "keyring",                                                                              \
-                  .type = PARAM_FILE,                                                                             \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .complete = "file",                                                                             \
-                  .text = "File with the Ceph keyring." },                                                        \
-                { .name = "master-pubkey",                                                                        \
-                  .type = PARAM_FILE,                                                                             \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .complete = "file",                                                                             \
-                  .text = "File with the RSA master public key." },                                               \
-                { .name = "content",                                                                              \
-                  .type = PARAM_LIST,                                                                             \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol none",     \
-                  .text = "What the storage can hold." },                                                         \
-                { .name = "nodes",                                                                                \
-                  .type = PARAM_LIST,                                                                             \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .complete = "node",                                                                             \
-                  .text = "Nodes that use the storage." },                                                        \
-                { .name = "disable",                                                                              \
-                  .type = PARAM_BOOLEAN,                                                                          \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .text = "Keep the definition, but do not use the storage." },                                   \
-                { .name = "shared",                                                                               \
-                  .type = PARAM_BOOLEAN,                                                                          \
-                  .flags = PARAM_PROPERTY,                                                                        \
-                  .text = "All nodes see the same volumes." },                                                    \
-                FLAG("create-base-path"), FLAG("create-subdirs"), FLAG("fuse"), FLAG("krbd"), FLAG("mkdir"),      \
-                FLAG("nocow"), FLAG("nowritecache"), FLAG("saferemove"), FLAG("skip-cert-verification"),          \
-                FLAG("snapshot-as-volume-chain"), FLAG("sparse"), FLAG("tagged_only")
+#define P_PROPERTIES                                                                                               \
+        PASSWORD("password"), PASSWORD("mutual-password"), PASSWORD("discovery-password"),                         \
+                PASSWORD("discovery-mutual-password"), PASSWORD("dhchap-secret"), PASSWORD("dhchap-ctrl-secret"),  \
+                { .name = "encryption-key",                                                                        \
+                  .type = PARAM_FILE,                                                                              \
+                  .flags = PARAM_AUTOGEN | PARAM_PROPERTY,                                                         \
+                  .hint = "file | autogen",                                                                        \
+                  .complete = "file",                                                                              \
+                  .text = "File with the encryption key; `autogen` creates a new key." },                          \
+                { .name = "keyring",                                                                               \
+                  .type = PARAM_FILE,                                                                              \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .complete = "file",                                                                              \
+                  .text = "File with the Ceph keyring." },                                                         \
+                { .name = "master-pubkey",                                                                         \
+                  .type = PARAM_FILE,                                                                              \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .complete = "file",                                                                              \
+                  .text = "File with the RSA master public key." },                                                \
+                { .name = "content",                                                                               \
+                  .type = PARAM_LIST,                                                                              \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .complete = "images rootdir iso vztmpl backup snippets import vm-vol vm-state ct-vol none",      \
+                  .text = "What the storage can hold." },                                                          \
+                { .name = "nodes",                                                                                 \
+                  .type = PARAM_LIST,                                                                              \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .complete = "node",                                                                              \
+                  .text = "Nodes that use the storage." },                                                         \
+                { .name = "disable",                                                                               \
+                  .type = PARAM_BOOLEAN,                                                                           \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .text = "Keep the definition, but do not use the storage." },                                    \
+                { .name = "shared",                                                                                \
+                  .type = PARAM_BOOLEAN,                                                                           \
+                  .flags = PARAM_PROPERTY,                                                                         \
+                  .text = "All nodes see the same volumes." },                                                     \
+                FLAG("create-base-path"), FLAG("create-subdirs"), FLAG("fuse"), FLAG("krbd"),                      \
+                FLAG("managed-multipath"), FLAG("mkdir"), FLAG("nocow"), FLAG("nowritecache"), FLAG("saferemove"), \
+                FLAG("skip-cert-verification"), FLAG("snapshot-as-volume-chain"), FLAG("sparse"), FLAG("tagged_only")
 
 #define P_FORCE                  \
         { .name = "force",       \
@@ -311,6 +311,21 @@ const Verb pve_verbs[] = {
           .method = "GET",
           .path = NODE "/scan/nvme",
           .show = show_scan },
+        { .name = "scan nvmeof",
+          .text = "List NVMe subsystems of a portal, for the type nvmeof.",
+          .params = nvme_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/scan/nvmeof",
+          .show = show_scan },
+        { .name = "scan san-luns",
+          .text = "List the SAN LUNs of this node, as Proxmox VE does.",
+          .params = node_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/san/luns",
+          .show = show_san_luns,
+          .empty = "No LUNs were found." },
         { .name = "scan iscsi",
           .text = "List targets of an iSCSI portal.",
           .params = portal_params,

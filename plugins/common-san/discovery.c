@@ -46,8 +46,9 @@ static int compare_offers(const void *a, const void *b)
         return strcmp(x->target, y->target) ?: strverscmp(x->portal.text, y->portal.text);
 }
 
-static int give_rows(Offers *offers, storaged_scan_fn fn, void *userdata)
+static int give_rows(const Target *t, Offers *offers, storaged_scan_fn fn, void *userdata)
 {
+        const char *portals_key = t->transport->portals_key ? t->transport->portals_key : "portal";
         int r = 0;
 
         qsort(offers->items, offers->n, sizeof(Offer), compare_offers);
@@ -59,7 +60,9 @@ static int give_rows(Offers *offers, storaged_scan_fn fn, void *userdata)
                         strbuf_addf(&portals, "%s%s", portals.len ? "," : "", offers->items[i].portal.text);
                 r = strbuf_error(&portals)
                             ?: fn(userdata,
-                                  (struct storaged_pair[]) { { "target", target }, { "portal", portals.data } }, 2);
+                                  (struct storaged_pair[]) { { target_get_name_key(t), target },
+                                                             { portals_key, portals.data } },
+                                  2);
         }
         return r;
 }
@@ -84,7 +87,7 @@ int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGE
                 return error_set_param(err, -ENODEV, "portal",
                                        "portal %s shows no target to this node: allow the initiator %s on the array",
                                        given.text, initiator);
-        return give_rows(&offers, fn, userdata);
+        return give_rows(t, &offers, fn, userdata);
 }
 
 /* --- identify */
@@ -175,6 +178,7 @@ int discovery_identify(void *self, const struct storaged_identify_spec *spec, st
                 return r;
         (void) snprintf(ret->kind, sizeof(ret->kind), "%s-target", t->transport->type);
         (void) snprintf(ret->id, sizeof(ret->id), "%s", t->name);
-        (void) snprintf(ret->detail, sizeof(ret->detail), "%s", target_get(t, "portal"));
+        (void) snprintf(ret->detail, sizeof(ret->detail), "%s",
+                        target_get(t, "portal") ? target_get(t, "portal") : target_get(t, "portals"));
         return 0;
 }

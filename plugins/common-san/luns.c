@@ -233,12 +233,40 @@ static bool is_linked_to_map(const Target *t, const Disk *d)
         return readlink(path, old, sizeof(old) - 1) > 0 && strstr(old, "/dm-uuid-") && access(old, F_OK) == 0;
 }
 
+static bool wants_maps(const Target *t)
+{
+        return str_eq(target_get(t, "managed-multipath"), "1") && !t->host->root[0] &&
+               !target_has_pve_module(t, PVE_MULTIPATH_MODULE);
+}
+
+/* Lists the LUN for multipath, unless `lun remove` has blocked it. `doctor` reports a LUN that gets no map. */
+static void request_map(const Target *t, const Disk *d)
+{
+        AUTO(proc_result_deinit) ProcResult listed = PROC_RESULT_INIT, added = PROC_RESULT_INIT;
+        const char *wwid = str_skip(d->link, "/dev/disk/by-id/scsi-");
+        const char *const list[] = { "multipath", "-a", wwid, NULL };
+        const char *const add[] = { "multipathd", "add", "path", d->path, NULL };
+        char block[PATH_MAX];
+
+        if (disk_has_map(d) || !wwid)
+                return;
+        (void) snprintf(block, sizeof(block), "%s/held/%s", t->host->run_dir, wwid);
+        if (access(block, F_OK) == 0)
+                return;
+        if (proc_run(&(ProcSpec) { list, -1, -1, .deadline_ms = MULTIPATH_MS }, &listed, NULL) == 0)
+                (void) proc_run(&(ProcSpec) { add, -1, -1, .deadline_ms = MULTIPATH_MS }, &added, NULL);
+}
+
 static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
         int r = read_volumes(t, &disks, err);
 
         (void) unused;
+        for (size_t i = 0; r >= 0 && wants_maps(t) && i < disks.n; i++)
+                request_map(t, &disks.items[i]);
+        if (str_eq(target_get(t, "content"), "none"))
+                return r;
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
                 if ((disk_has_map(&disks.items[i]) || !is_linked_to_map(t, &disks.items[i])) &&
                     check_link(t, &disks.items[i], NULL) >= 0)
@@ -253,7 +281,8 @@ void luns_keep_links(Target *t)
         uint64_t stamp, now = now_usec();
         Attempt last;
 
-        if (t->lun_owner || str_eq(target_get(t, "content"), "none") || now < t->linked_usec + RELINK_USEC)
+        if (t->lun_owner || (str_eq(target_get(t, "content"), "none") && !wants_maps(t)) ||
+            now < t->linked_usec + RELINK_USEC)
                 return;
         (void) luns_list_stamp(t, &stamp, NULL);
         attempt_read(t, &name, &last);

@@ -29,6 +29,10 @@ static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
                 t->transport->update(t, s, here);
         if (r < 0 || (s && s->is_live))
                 return r;
+        if (!s && target_is_left_to_pve(t)) {
+                r = t->transport->try_login(t, here, err);
+                return r < 0 ? r : error_set(err, -EINPROGRESS, "Proxmox VE has not connected it yet");
+        }
         if (t->host->root[0])
                 return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
         if (s) {
@@ -81,6 +85,15 @@ static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, 
         return n;
 }
 
+/* A new storage is activated before it is in storage.cfg, and only then will Proxmox VE connect it. */
+static bool awaits_pve(const Routes *routes)
+{
+        VEC_EACH (route, routes)
+                if (route->last.code == -EINPROGRESS)
+                        return true;
+        return false;
+}
+
 int reconcile_activate(void *self, STORAGED_ERR)
 {
         uint64_t begin = now_usec(), end = begin + ACTIVATE_USEC;
@@ -98,7 +111,7 @@ int reconcile_activate(void *self, STORAGED_ERR)
                 if (is_up && end > now + GRACE_USEC)
                         end = is_first ? now : now + GRACE_USEC;
                 if (r == 0 || (r > 0 && now >= end))
-                        return is_up ? 0 : fail(t, &routes, err);
+                        return is_up || awaits_pve(&routes) ? 0 : fail(t, &routes, err);
                 (void) poll(NULL, 0, POLL_MS);
         }
         return r;

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -39,6 +40,24 @@ const char *target_get(const Target *t, const char *key)
                 if (str_eq(t->config.items[i], key))
                         return t->config.items[i + 1];
         return NULL;
+}
+
+const char *target_get_name_key(const Target *t)
+{
+        return t->transport->name_key ? t->transport->name_key : "target";
+}
+
+bool target_has_pve_module(const Target *t, const char *module)
+{
+        char path[PATH_MAX];
+
+        (void) snprintf(path, sizeof(path), "%s/usr/share/perl5/PVE/%s", t->host->root, module);
+        return access(path, F_OK) == 0;
+}
+
+bool target_is_left_to_pve(const Target *t)
+{
+        return t->transport->is_left_to_pve && t->transport->is_left_to_pve(t);
 }
 
 static int add_portals(Target *t, const char *key, STORAGED_ERR)
@@ -83,11 +102,11 @@ int target_new(const struct storaged_host *host, const Transport *transport, con
         r = str_set(&t->storage, config->storage) ?: str_printf(&sys, "%s/sys", host->root);
         for (size_t i = 0; r >= 0 && i < config->n_pairs; i++)
                 r = strlist_adds(&t->config, config->pairs[i].key) ?: strlist_adds(&t->config, config->pairs[i].value);
-        t->name = target_get(t, "target");
+        t->name = target_get(t, target_get_name_key(t));
         if (r < 0 || set_directories(t) < 0)
                 return error_oom(err);
         if (t->name && !target_name_is_valid(t->name))
-                return error_set_param(err, -EINVAL, "target",
+                return error_set_param(err, -EINVAL, target_get_name_key(t),
                                        "invalid target '%.230s': use a name that `pvesm scan %s` prints", t->name,
                                        transport->type);
         r = add_portals(t, "portal", err) ?: add_portals(t, "portals", err);

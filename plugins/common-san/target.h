@@ -9,6 +9,7 @@
 #include "common-san/portal.h"
 
 #define TARGET_NAME_MAX 224 /* an IQN or NQN, with the NUL */
+#define PVE_MULTIPATH_MODULE "Multipath/Config.pm"
 
 /* The kernel's connection to one portal: an iSCSI session or an NVMe controller. */
 typedef struct Session {
@@ -44,7 +45,12 @@ typedef struct Target Target;
 typedef struct Transport {
         const char *type;
         unsigned port;
+        const char *name_key;      /* the property with the target's name; NULL: "target" */
+        const char *portals_key;   /* the column of a scan with its portals; NULL: "portal" */
+        const char *volume_prefix; /* before the WWID of an NVMe namespace; or NULL */
         const char *initiator_file, *id_file;
+        /* Whether Proxmox VE makes the storage's sessions, so that storaged only uses them; or NULL. */
+        bool (*is_left_to_pve)(const Target *t);
         int (*compare_names)(const char *a, const char *b);
         /* These never wait for the network. */
         int (*get_initiator)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
@@ -87,6 +93,11 @@ void target_free(void *self);
 DEFINE_CLEANUP(Target *, target_free)
 
 const char *target_get(const Target *t, const char *key);
+/* The name of the property that has the target's name. */
+const char *target_get_name_key(const Target *t);
+/* Whether the node has that Perl module of Proxmox VE, such as "Multipath/Config.pm". */
+bool target_has_pve_module(const Target *t, const char *module);
+bool target_is_left_to_pve(const Target *t);
 /* A secret of one line; "" if the storage has none. */
 int target_read_secret(const Target *t, const char *key, char *ret, size_t size, STORAGED_ERR);
 int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR);

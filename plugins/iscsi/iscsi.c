@@ -54,6 +54,7 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
 static const struct storaged_property properties[] = {
         { .name = "portal", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
         { .name = "target", .flags = STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED },
+        { .name = "managed-multipath" },
         { .name = "username" },
         { .name = "password", .flags = SECRET },
         CHAP("mutual-username", 0, "CHAP name by which the target proves its identity."),

@@ -112,6 +112,12 @@ static bool read_identity(int device, VpdIdentity *ret)
         return n > 0 && vpd_parse_page(page, (size_t) n, vendor, model, ret) == 0 && vpd_wwid_is_valid(ret->wwid);
 }
 
+/* As Proxmox VE names them. Elsewhere the property must not rename the volumes, because leases go by the name. */
+static bool is_named_by_map(const Target *t)
+{
+        return str_eq(target_get(t, "managed-multipath"), "1") && target_has_pve_module(t, PVE_MULTIPATH_MODULE);
+}
+
 /* A disk without an identity is no volume, but may be in use. */
 static int on_device(void *userdata, int dir, const char *name, uint64_t inode)
 {
@@ -131,6 +137,9 @@ static int on_device(void *userdata, int dir, const char *name, uint64_t inode)
                                 identity.wwid);
                 (void) snprintf(w->disk.link, sizeof(w->disk.link), "/dev/disk/by-id/scsi-%s", identity.wwid);
         }
+        if (w->disk.volname[0] && is_named_by_map(w->target))
+                (void) snprintf(w->disk.volname, sizeof(w->disk.volname), "%u.%u.%u.dm-uuid-mpath-%.200s", channel, id,
+                                lun, identity.wwid);
         r = device < 0 ? -errno : sysfs_each(device, "block", on_block, w);
         return r == -ENOENT ? 0 : r;
 }

@@ -6,10 +6,20 @@
 #include "iscsi/session.h"
 #include "iscsi/settings.h"
 
+/* Proxmox VE knows neither CHAP nor `portals`, and makes no sessions for the type zfs. */
+static bool is_left_to_pve(const Target *t)
+{
+        if (t->lun_owner || target_get(t, "username") || target_get(t, "discovery-username") ||
+            target_get(t, "portals"))
+                return false;
+        return target_has_pve_module(t, PVE_MULTIPATH_MODULE);
+}
+
 const Transport san_transport = {
         .type = "iscsi",
         .port = ISCSI_PORT,
         .initiator_file = INITIATOR_FILE,
+        .is_left_to_pve = is_left_to_pve,
         .compare_names = strcasecmp,
         .get_initiator = settings_get_initiator,
         .list_sessions = session_list,

@@ -15,8 +15,7 @@
 
 #define FABRICS "/dev/nvme-fabrics"
 #define VALUE_MAX 256
-/* A lost controller reconnects for ever. When all are lost, I/O fails after two minutes. */
-#define TIMEOUTS "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=120"
+#define FAST_IO_FAIL_S "120"
 
 typedef struct Walk {
         const Target *target;
@@ -75,7 +74,8 @@ static int on_namespace(void *userdata, int dir, const char *name, uint64_t inod
 {
         const Walk *w = userdata;
         unsigned subsystem, number;
-        char text[64];
+        const char *prefix = w->target->transport->volume_prefix;
+        char text[64], wwid[WWID_SIZE - 8] = "";
         Disk d = { 0 };
 
         (void) inode;
@@ -83,10 +83,10 @@ static int on_namespace(void *userdata, int dir, const char *name, uint64_t inod
             sscanf(name, "nvme%un%u", &subsystem, &number) != 2)
                 return 0;
         (void) snprintf(text, sizeof(text), "%.40s/wwid", name);
-        (void) sysfs_text(dir, text, d.volname, sizeof(d.volname));
-        if (!wwid_is_valid(d.volname))
-                d.volname[0] = '\0';
-        (void) snprintf(d.link, sizeof(d.link), "/dev/disk/by-id/nvme-%s", d.volname);
+        (void) sysfs_text(dir, text, wwid, sizeof(wwid));
+        if (wwid_is_valid(wwid))
+                (void) snprintf(d.volname, sizeof(d.volname), "%.8s%s", prefix ? prefix : "", wwid);
+        (void) snprintf(d.link, sizeof(d.link), "/dev/disk/by-id/nvme-%s", d.volname[0] ? wwid : "");
         (void) snprintf(text, sizeof(text), "nvme%un%u", subsystem, number);
         return luns_add_disk(w->target, text, &d, w->disks);
 }
@@ -203,11 +203,19 @@ int controller_try(const Target *t, const Offer *o, STORAGED_ERR)
         return try_secrets(t, o, nqn, err);
 }
 
-static int create(const Target *t, const Offer *o, const char *options, STORAGED_ERR)
+/* A lost controller reconnects for ever. When all are lost, I/O fails after `fast-io-fail-tmo`; -1 is no limit. */
+static int create(const Target *t, const Offer *o, const char *more, STORAGED_ERR)
 {
-        int answer = 0;
-        AUTO(closep) int fd = controller_try(t, o, err) ?: ask_kernel(t, o, options, &answer, err);
+        const char *limit = target_get(t, "fast-io-fail-tmo");
+        AUTO(closep) int fd = -EBADF;
+        char options[128];
+        int answer = 0, r = controller_try(t, o, err);
 
+        if (r < 0)
+                return r;
+        (void) snprintf(options, sizeof(options), "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=%.20s%s",
+                        limit ? limit : FAST_IO_FAIL_S, more);
+        fd = ask_kernel(t, o, options, &answer, err);
         if (fd < 0 || answer == EALREADY)
                 return fd < 0 ? fd : 0;
         if (answer != 0)
@@ -219,7 +227,7 @@ static int create(const Target *t, const Offer *o, const char *options, STORAGED
 
 int controller_create(const Target *t, const Offer *o, STORAGED_ERR)
 {
-        return create(t, o, TIMEOUTS, err);
+        return create(t, o, "", err);
 }
 
 static bool lacks_secrets(const Target *t, const Session *s, const Secrets *secrets)
@@ -265,7 +273,7 @@ void controller_update(const Target *t, const Session *any, const Offer *o)
                 if (s->is_ours && str_eq(s->portal.text, o->portal.text))
                         *(lacks_secrets(t, s, &secrets) ? &old : &new) = s;
         if (old && !new)
-                (void) create(t, o, TIMEOUTS ",duplicate_connect", NULL);
+                (void) create(t, o, ",duplicate_connect", NULL);
         else if (old && new->is_live && has_disks_of(t, new, old))
                 (void) controller_delete(t, old, NULL);
 }

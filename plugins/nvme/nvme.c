@@ -6,19 +6,7 @@
 
 const Transport san_transport = {
         .type = "nvme",
-        .port = NVME_PORT,
-        .initiator_file = HOST_NQN_FILE,
-        .id_file = HOST_ID_FILE,
-        .compare_names = strcmp,
-        .get_initiator = probe_get_host_nqn,
-        .get_id = probe_get_host_id,
-        .list_sessions = controller_list,
-        .list_disks = controller_list_disks,
-        .discover = probe_discover,
-        .try_login = controller_try,
-        .login = controller_create,
-        .logout = controller_delete,
-        .update = controller_update,
+        NVME_TRANSPORT_MEMBERS,
 };
 
 #define FIXED (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)

@@ -163,8 +163,11 @@ static bool is_wwid(const char *s)
 {
         if (s[0] >= 'A' && s[0] <= 'Z')
                 return strchr(s, '_');
-        return (s[0] >= '0' && s[0] <= '9' && strlen(s) >= 4 && s[1] != '.') || str_skip(s, "eui.") ||
-               str_skip(s, "nvme.") || str_skip(s, "uuid.");
+        if (s[0] >= '0' && s[0] <= '9')
+                return strlen(s) >= 4 && s[1] != '.';
+        if (str_skip(s, "nvme-")) /* the type nvmeof has only such names, and no other type has a volume with one */
+                s += strlen("nvme-");
+        return str_skip(s, "eui.") || str_skip(s, "nvme.") || str_skip(s, "uuid.");
 }
 
 /*

@@ -7,6 +7,7 @@
 #include "core/job/job.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
+#include "core/san/lun-pve-list.h"
 #include "core/san/lun-summary.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
@@ -171,6 +172,11 @@ static void remove_lun(Request *r)
         lun_remove(r->core, &rq, request_on_reply, r);
 }
 
+static void list_for_pve(Request *r)
+{
+        luns_query_for_pve(r->core, request_on_reply, r);
+}
+
 static void get_multipath(Request *r)
 {
         multipath_config_query(r->core, request_on_reply, r);
@@ -250,6 +256,8 @@ const Route lun_routes[] = {
           .description = "The node's LUNs by WWID, with their paths and content.", .handler = list_luns },
         { "GET", "/nodes/{node}/luns/{wwid}", one_params, .permission = AUDIT, .description = "One LUN of the node.",
           .handler = get_lun },
+        { "GET", "/nodes/{node}/san/luns", .permission = AUDIT,
+          .description = "The node's SAN LUNs, as Proxmox VE lists them.", .handler = list_for_pve },
         { "GET", "/nodes/{node}/ports", one_params, .permission = AUDIT,
           .description = "The node's FC ports with their remote ports, and its iSCSI sessions.",
           .handler = list_ports },

@@ -208,6 +208,18 @@ static int check_new_id(const Config *c, const char *id, struct storaged_error *
         return 0;
 }
 
+/* Proxmox VE attributes an NVMe subsystem to one storage. */
+static int check_subsystem_is_free(const Config *c, const StorageConfig *s, struct storaged_error *err)
+{
+        const char *nqn = storage_config_get(s, "subsysnqn");
+
+        for (size_t i = 0; nqn && i < c->n_storages; i++)
+                if (str_eq(storage_config_get(c->storages[i], "subsysnqn"), nqn))
+                        return error_set_param(err, -EEXIST, "subsysnqn", "storage '%s' already uses this subsystem",
+                                               c->storages[i]->id);
+        return 0;
+}
+
 int config_check_fields(const Config *c, const Type *type, const char *id, const struct storaged_pair *pairs,
                         size_t n_pairs, void (*fn)(void *userdata, const struct storaged_error *err), void *userdata)
 {
@@ -262,6 +274,8 @@ int config_add(const Config *c, const Schema *schema, const char *type, const ch
                 r = storage_config_finish(s, false);
         if (r == 0)
                 r = check_required(s, err);
+        if (r == 0)
+                r = check_subsystem_is_free(c, s, err);
         if (r < 0)
                 return r;
         return config_text_append(c, s, ret_text);

@@ -31,8 +31,8 @@ bool storage_is_added_type(const StorageConfig *s)
 
 bool type_has_package(const char *name)
 {
-        static const char *const ours[] = { "cephfs",    "cifs", "dir",  "glusterfs", "iscsi", "lvm",    "lvmthin",
-                                            "multipath", "nfs",  "nvme", "rbd",       "zfs",   "zfspool" };
+        static const char *const ours[] = { "cephfs",    "cifs", "dir",  "glusterfs", "iscsi", "lvm", "lvmthin",
+                                            "multipath", "nfs",  "nvme", "nvmeof",    "rbd",   "zfs", "zfspool" };
 
         for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++)
                 if (str_eq(name, ours[i]))

@@ -144,7 +144,7 @@ const PveType pve_types[] = {
                 .naming = STORAGED_NAMING_ISCSI,
                 .sharing = STORAGED_SHARED_ALWAYS,
                 .required_fixed = "portal target",
-                .optional = "bwlimit content disable nodes",
+                .optional = "bwlimit content disable managed-multipath nodes",
                 .contents = "images none",
                 .default_contents = "images",
                 .formats = "raw",
@@ -302,6 +302,8 @@ const struct storaged_property pve_properties[] = {
         P("keyring", STRING, .description = "Key of the Ceph client for an external cluster."),
         P("krbd", BOOLEAN, .dflt = "0", .description = "Always map images as kernel block devices."),
         P("lio_tpg", STRING, .description = "Target portal group on a Linux LIO target."),
+        P("managed-multipath", BOOLEAN, .dflt = "0",
+          .description = "Let every node create multipath maps for all LUNs of the target."),
         P("master-pubkey", STRING,
           .description =
                   "Public RSA key (PEM); the encryption key is stored with each backup, encrypted for this key."),

@@ -12,7 +12,7 @@
 
 static bool has_target(const StorageConfig *s, const char *target)
 {
-        return target && strcasecmp(storage_config_get(s, "target") ?: "", target) == 0;
+        return target && strcasecmp(lun_get_target_of(s) ?: "", target) == 0;
 }
 
 static bool is_on(const StorageConfig *user, const StorageConfig *below, json_object *luns)
@@ -35,7 +35,7 @@ static bool logs_out(const Config *config, const Defining *d, const char *node)
         for (size_t i = 0; i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i] == old ? d->storage : config->storages[i];
 
-                if (storage_has_sessions(s) && has_target(s, storage_config_get(old, "target")) &&
+                if (storage_has_sessions(s) && has_target(s, lun_get_target_of(old)) &&
                     storage_config_is_enabled_on(s, node))
                         return false;
         }

@@ -93,9 +93,16 @@ static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record
                json_add_string(row, "kind", kin == VG_KIN_COPY ? "copy" : "namesake");
 }
 
-bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
+const char *lun_get_target_of(const StorageConfig *s)
 {
         const char *target = storage_config_get(s, "target");
+
+        return target ? target : storage_config_get(s, "subsysnqn");
+}
+
+bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
+{
+        const char *target = lun_get_target_of(s);
         json_object *path;
 
         for (size_t i = 0; target && (path = json_get_row(json_get(lun, "paths"), i)); i++)

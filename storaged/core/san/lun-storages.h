@@ -9,6 +9,8 @@
  * node; and "lookalike_of": [{"storage", "vg", "kind": "copy" or "namesake"}]. 0 or -ENOMEM.
  */
 int luns_mark_storages(const Core *c, json_object *luns);
+/* The IQN or NQN that a storage connects to, borrowed; or NULL. */
+const char *lun_get_target_of(const StorageConfig *s);
 bool lun_is_on_target_of(json_object *lun, const StorageConfig *s);
 /* Pure. What the LUN is to the recorded group; VG_KIN_OWN if any of its physical volumes belongs to it. */
 enum vg_kin lun_judge(json_object *lun, const VgRecord *record);

@@ -129,17 +129,26 @@ int job_lock_lun_with_pve(Job *j, const char *wwid, ClusterLock **ret, struct st
         return job_lock(j, name, false, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
-/* An enabled storage for whose LUNs Proxmox VE makes maps without an entry, and that has this LUN; or NULL. */
-static const StorageConfig *find_mapping_storage(const Config *config, json_object *lun)
+const StorageConfig *multipath_find_mapping_storage(const Config *config, json_object *view, const char *node)
 {
         for (size_t i = 0; i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
 
-                if (!str_eq(storage_config_get(s, "managed-multipath"), "1"))
-                        continue;
-                json_object_object_foreach (json_get(lun, "nodes"), node, view)
-                        if (storage_config_is_enabled_on(s, node) && lun_is_on_target_of(view, s))
-                                return s;
+                if (str_eq(storage_config_get(s, "managed-multipath"), "1") && storage_config_is_enabled_on(s, node) &&
+                    lun_is_on_target_of(view, s))
+                        return s;
+        }
+        return NULL;
+}
+
+/* The same on any node. */
+static const StorageConfig *find_mapping_storage(const Config *config, json_object *lun)
+{
+        json_object_object_foreach (json_get(lun, "nodes"), node, view) {
+                const StorageConfig *s = multipath_find_mapping_storage(config, view, node);
+
+                if (s)
+                        return s;
         }
         return NULL;
 }

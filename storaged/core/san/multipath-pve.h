@@ -27,6 +27,9 @@ int job_multipath_write(Job *j, const char *name, const char *text, size_t len, 
 
 /* Takes the lock under which Proxmox VE wipes a LUN or creates a group on it. Without Proxmox VE, *ret stays NULL. */
 int job_lock_lun_with_pve(Job *j, const char *wwid, ClusterLock **ret, struct storaged_error *err);
+/* The storage whose managed-multipath gives the LUN a map on that node; or NULL. `view`: the LUN as the node sees it.
+ */
+const StorageConfig *multipath_find_mapping_storage(const Config *config, json_object *view, const char *node);
 /*
  * -EBUSY if Proxmox VE would give the LUN a new map while it is being removed. `lun` is its row of job_luns().
  * is_unmapped: the array has already taken it away.

@@ -366,10 +366,21 @@ while usable() != 4:
         self.assertEqual(warned_at("60 chk"), {san.wwid(1): "MULTIPATH_NO_QUEUEING"})  # the lab checks every 2 s
         self.assertIn("queue_if_no_path", self.must(1, f"dmsetup table {wwid}"))
 
-    def test_vg_add_allows_a_lun_on_debians_defaults(self):
+    def use_debians_defaults(self):
         for n in NODES:
             self.addCleanup(self.must, n, "sed -i 's/find_multipaths strict/find_multipaths no/' /etc/multipath.conf; multipathd reconfigure")
             self.must(n, "sed -i 's/find_multipaths no/find_multipaths strict/' /etc/multipath.conf; multipathd reconfigure")
+
+    def test_managed_multipath_maps_the_luns_of_a_target(self):
+        self.use_debians_defaults()
+        _, wwid = self.new_lun()
+        self.assertEqual(self.row(wwid)["state"], "nomap")
+        self.addCleanup(self.on, 1, "pvesm remove base")
+        self.must(1, f"pvesm add iscsi base --portal {net.PORTALS[0]} --target {san.TARGET} --content none --managed-multipath 1", timeout=120)
+        wait_until(lambda: self.row(wwid, "--fresh")["state"] == "ok", "maps with all paths on both nodes", 90, 1)
+
+    def test_vg_add_allows_a_lun_on_debians_defaults(self):
+        self.use_debians_defaults()
         _, wwid = self.new_lun()
         self.assertEqual(self.row(wwid)["state"], "nomap")
         self.assertIn(f"pvesm lun allow {wwid}", self.on(1, "pvesm doctor", timeout=120)[1])

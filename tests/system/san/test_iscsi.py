@@ -36,6 +36,25 @@ class Luns(DaemonTest):
                 self.rfile.read()
         return self.serve(Login)
 
+    def offering(self, names):
+        """The address of a portal that accepts each login, and lists those targets in parts of 4001 bytes."""
+        text = "".join(f"TargetName={name}\0TargetAddress=127.0.0.1:3260,1\0" for name in names).encode()
+
+        class Discovery(socketserver.StreamRequestHandler):
+            def handle(self):
+                while len(asked := self.rfile.read(48)) == 48:
+                    size, at = struct.unpack(">4xI12xi24x", asked)
+                    self.rfile.read(size + -size % 4)
+                    head, data, tag = (0x23, 0x87), b"HeaderDigest=None\0", 0
+                    if asked[0] & 0x3f == 4:
+                        tag = max(at, 0) + 4001
+                        head, data = (0x24, 0x40 if tag < len(text) else 0x80), text[max(at, 0):tag]
+                    elif asked[0] & 0x3f == 6:  # a logout
+                        head, data = (0x26, 0x80), b""
+                    self.wfile.write(struct.pack(">BB2xI12sI4x4s4s12x", *head, len(data), asked[8:20], tag, asked[24:28], asked[24:28])
+                                     + data + bytes(-len(data) % 4))
+        return self.serve(Discovery)
+
     def serve(self, handler):
         server = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 0), handler))
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
@@ -69,6 +88,33 @@ class Luns(DaemonTest):
     def listed(self):
         return sorted(row["volid"] for row in self.d.get(self.d.at("san", "/content")))
 
+    def test_proxmox_ve_makes_the_sessions_that_it_can(self):
+        self.put("usr/share/perl5/PVE/Multipath/Config.pm", "1;")
+        self.put("sys/kernel/uevent_seqnum", 0)
+        portal = "%s:%d" % self.offering([])
+        said = self.d.pvesm("add", "iscsi", "san", "--portal", portal, "--portals", portal, "--target", TARGET, check=False)
+        self.cli_refused(said, text="makes no sessions")
+        self.d.pvesm("add", "iscsi", "san", "--portal", portal, "--target", TARGET, "--managed-multipath", 1)
+        wait_until(lambda: "Proxmox VE has not connected it yet" in json.dumps(self.d.get(self.d.at("san", "/status"), fresh=1)), "the reason")
+        self.plant(1, TARGET, [1], ("127.0.0.1", int(portal.partition(":")[2])))
+        wait_until(lambda: self.d.get(self.d.at("san", "/status"), fresh=1)["active"], "the session to be used")
+        self.assertEqual(self.listed(), [volume(1).replace("scsi-", "dm-uuid-mpath-")])
+
+    def test_nvmeof_names_a_namespace_as_proxmox_ve_does(self):
+        nqn, wwid = "nqn.2026-01.example:a", "eui.0025385b71b0c1d2"
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        port = closed.getsockname()[1]
+        for name, value in (("subsysnqn", nqn), ("transport", "tcp"), ("address", f"traddr=127.0.0.1,trsvcid={port}"),
+                            ("state", "live"), ("nvme0c0n1/wwid", wwid)):
+            self.put(f"sys/class/nvme/nvme0/{name}", value)
+        self.put("sys/block/nvme0n1/size", 2048)
+        self.put("etc/nvme/hostnqn", "nqn.2026-01.example:n1")
+        self.put("etc/nvme/hostid", "01234567-89ab-4def-8123-456789abcdef")
+        self.d.pvesm("add", "nvmeof", "san", "--subsysnqn", nqn, "--portals", f"127.0.0.1:{port}")
+        self.assertEqual(self.listed(), [f"san:nvme-{wwid}"])
+        self.assertTrue(self.d.path(f"san:nvme-{wwid}").endswith(f"/dev/storaged/nvmeof/san/nvme-{wwid}"))
+
     def test_a_secret_is_tried_behind_a_redirect(self):
         behind = "TargetAddress=%s:%d,1\0" % self.answering(0x201)
         for redirect in 0x101, 0x102:
@@ -79,20 +125,7 @@ class Luns(DaemonTest):
     def test_a_list_of_targets_comes_in_parts(self):
         """The parts end in the middle of a name. The transfer tag is where the next one begins."""
         names = [f"{TARGET}-{n}" for n in range(200)]
-        text = "".join(f"TargetName={name}\0TargetAddress=127.0.0.1:3260,1\0" for name in names).encode()
-
-        class Discovery(socketserver.StreamRequestHandler):
-            def handle(self):
-                while len(asked := self.rfile.read(48)) == 48:
-                    size, at = struct.unpack(">4xI12xi24x", asked)
-                    self.rfile.read(size + -size % 4)
-                    head, data, tag = (0x23, 0x87), b"HeaderDigest=None\0", 0
-                    if asked[0] & 0x3f == 4:
-                        tag = max(at, 0) + 4001
-                        head, data = (0x24, 0x40 if tag < len(text) else 0x80), text[max(at, 0):tag]
-                    self.wfile.write(struct.pack(">BB2xI12sI4x4s4s12x", *head, len(data), asked[8:20], tag, asked[24:28], asked[24:28])
-                                     + data + bytes(-len(data) % 4))
-        rows = self.d.pvesm("scan", "iscsi", "%s:%d" % self.serve(Discovery), "--output-format", "json").json
+        rows = self.d.pvesm("scan", "iscsi", "%s:%d" % self.offering(names), "--output-format", "json").json
         self.assertCountEqual([row["target"] for row in rows], names)
 
     def test_a_refused_discovery_is_shown(self):

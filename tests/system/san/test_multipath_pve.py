@@ -174,6 +174,14 @@ class Removal(DaemonTest):
         self.d.pvesm("lun", "disallow", FIRST)
         self.assertIn("are a recording", self.remove())
 
+    def test_managed_multipath_keeps_a_lun_too(self):
+        (row,) = (row for row in self.d.get("/nodes/localhost/san/luns") if row["wwid"] == FIRST)
+        self.assertEqual([row[key] for key in ("multipath", "state", "paths-active", "paths-total")], ["manual", "optimal", 4, 4])
+        self.d.pvesm("lun", "disallow", FIRST)
+        self.node.put("etc/pve/storage.cfg", f"iscsi: san\n\tportal 127.0.0.1:1\n\ttarget {row['iscsi-target']}\n\tmanaged-multipath 1\n")
+        self.assertRegex(self.d.pvesm("scan", "san-luns").out, f"{FIRST} .* storage ")
+        self.assertIn("storage 'san' has managed-multipath", self.remove())
+
     def test_work_on_a_lun_waits_for_the_lock_of_proxmox_ve(self):
         lock = self.node.cluster / f"priv/lock/domain-san-{FIRST}"
         for begin in (lambda: self.d.delete(f"/cluster/luns/{FIRST}"), lambda: self.d.post("/cluster/vgs", wwid=FIRST, vgname="new")):

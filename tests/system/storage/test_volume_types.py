@@ -21,7 +21,8 @@ class VolumeTypes(DaemonTest):
     def test_status_filters_by_volume_type(self):
         for name, content in (("all", "images"), ("disks", "vm-vol"), ("states", "vm-state"), ("cts", "ct-vol")):
             self.d.add_dir(name, content=content)
-        for content, wanted in (("images", "all disks states"), ("vm-vol", "all disks"), ("vm-state", "all states"), ("ct-vol", "cts"), ("rootdir", "cts")):
+        for content, wanted in (("images", "all disks states"), ("vm-vol", "all disks"), ("vm-state", "all states"),
+                                ("ct-vol", "cts"), ("rootdir", "cts")):
             found = {row["storage"] for row in self.d.get("/nodes/localhost/storage", content=content)}
             self.assertEqual(found - {"local"}, set(wanted.split()), content)
 
@@ -31,7 +32,8 @@ class VolumeTypes(DaemonTest):
         self.d.pvesm("alloc", "st", "100", "vm-100-state-s1.raw", "1M")
         os.makedirs(self.d.path("st:300/subvol-300-disk-0.subvol"))
         Path(self.d.path("st:iso/a.iso")).touch()
-        types = {"st:100/vm-100-disk-0.raw": "vm-vol", "st:100/vm-100-state-s1.raw": "vm-state", "st:300/subvol-300-disk-0.subvol": "ct-vol", "st:iso/a.iso": "iso"}
+        types = {"st:100/vm-100-disk-0.raw": "vm-vol", "st:100/vm-100-state-s1.raw": "vm-state",
+                 "st:300/subvol-300-disk-0.subvol": "ct-vol", "st:iso/a.iso": "iso"}
         self.assertEqual({row["volid"]: row["vtype"] for row in self.d.get("/nodes/localhost/storage/st/content")}, types)
         for content in ("vm-vol", "vm-state", "ct-vol", "iso,vm-state"):
             rows = self.d.get("/nodes/localhost/storage/st/content", content=content)
@@ -54,6 +56,20 @@ class Keys(DaemonTest):
         self.cli_refused(self.d.pvesm("remove", "st", "--digest", stale, check=False), text="detected modified configuration")
         self.d.pvesm("remove", "st", "--digest", self.d.get("/storage/st")["digest"])
         self.assertEqual(self.d.request("GET", "/storage/st").status, 404)
+
+    def test_nvmeof_is_checked_as_in_proxmox_ve(self):
+        def add(name, portals="127.0.0.1,[::1]:4421", nqn="nqn.2026-11.example:a"):
+            return self.d.pvesm("add", "nvmeof", name, "--subsysnqn", nqn, "--portals", portals, "--fast-io-fail-tmo=-1",
+                                "--content", "vm-vol", "--disable", 1, check=False)
+
+        self.cli_refused(add("fabric", portals="localhost"), text="use its IP address")
+        self.assertEqual(add("fabric").err, "")
+        self.assertEqual(self.d.get("/storage/fabric")["fast-io-fail-tmo"], -1)
+        self.cli_refused(add("second"), text="storage 'fabric' already uses this subsystem")
+        old = Path(self.root, "usr/share/perl5/PVE/Storage/Plugin.pm")
+        old.parent.mkdir(parents=True)
+        old.touch()
+        self.cli_refused(add("second", nqn="nqn.2026-11.example:b"), text="does not know the type 'nvmeof'")
 
     def test_an_unknown_key_beside_proxmox_ve_counts_only_if_managed(self):
         self.d.stop()

@@ -195,7 +195,7 @@ static void properties_match_the_table(void **state)
         (void) state;
         n_rows = 0;
         for_each_row("tests/data/config/properties.tsv", 3, compare_property);
-        assert_int_equal(n_rows, 61);
+        assert_int_equal(n_rows, 62);
 }
 
 static void naming_of_types(void **state)

@@ -98,7 +98,7 @@ export function PropertyField({ name, ...form }: FormProps & { name: string }) {
   const fallback = String(property?.default ?? '');
   const field: FieldProps = {
     name,
-    label: propertyLabel(name),
+    label: name === 'portals' && property?.required ? labels('allPortals') : propertyLabel(name),
     value: values[name] ?? '',
     onChange: (value) => form.onChange(name, value),
     help:

@@ -287,7 +287,21 @@ export const labels = catalogue({
   ],
   portal: ['Portal', 'Portal', '门户', 'Портал'],
   portals: ['More portals', 'Weitere Portale', '更多门户', 'Інші портали'],
+  allPortals: ['Portals', 'Portale', '门户列表', 'Портали'],
   target: ['Target', 'Target', '目标', 'Ціль'],
+  subsysnqn: ['Subsystem', 'Subsystem', '子系统', 'Підсистема'],
+  'fast-io-fail-tmo': [
+    'Fail I/O after (s)',
+    'E/A-Fehler nach (s)',
+    'I/O 失败时限（秒）',
+    'Збій I/O через (с)',
+  ],
+  'managed-multipath': [
+    'Multipath for all LUNs',
+    'Multipath für alle LUNs',
+    '所有 LUN 使用多路径',
+    'Multipath для всіх LUN',
+  ],
   password: ['Password', 'Passwort', '密码', 'Пароль'],
   'mutual-username': [
     "The target's CHAP name",
@@ -429,10 +443,10 @@ export const hints = catalogue({
     'Адреса одного порту масиву',
   ],
   portals: [
-    'Separated by commas. Leave it empty for those that the target announces.',
-    'Durch Kommas getrennt. Leer lassen für die, die das Target nennt.',
-    '以逗号分隔。留空则使用目标通告的门户。',
-    'Через кому. Залиште порожнім, щоб узяти ті, які повідомляє ціль.',
+    'Separated by commas. They replace those that the target announces.',
+    'Durch Kommas getrennt. Sie ersetzen die, die das Target nennt.',
+    '以逗号分隔。它们将取代目标通告的门户。',
+    'Через кому. Вони замінюють ті, які повідомляє ціль.',
   ],
 });
 

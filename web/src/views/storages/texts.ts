@@ -171,6 +171,7 @@ export const types = catalogue({
   nfs: everywhere('NFS'),
   iscsi: everywhere('iSCSI'),
   nvme: everywhere('NVMe/TCP'),
+  nvmeof: everywhere('Proxmox VE NVMe-oF'),
   cifs: everywhere('SMB/CIFS'),
   glusterfs: everywhere('GlusterFS'),
   rbd: everywhere('Ceph RBD'),

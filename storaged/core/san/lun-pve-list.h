@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* This node's SAN LUNs in the words of Proxmox VE's GET /nodes/{node}/san/luns, for its clients and scripts. */
+#include "core/core.h"
+
+/* Reply: an array of rows. `fn` is called once. */
+void luns_query_for_pve(Core *c, reply_fn fn, void *userdata);
