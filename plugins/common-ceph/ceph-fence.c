@@ -8,8 +8,7 @@
  * it, the entry lasts a year, and the node removes it itself after a reboot; otherwise it lasts a day. An entry for a
  * single client may last forever, because a new client has another address (its nonce).
  *
- * To know whether this node has booted since it was fenced, we compute the start of the entry from its end: we only use
- * two durations.
+ * Only entries that storaged has made are ever lifted; see ceph-blocklist.h.
  */
 #include "common-ceph/ceph-fence.h"
 
@@ -19,14 +18,11 @@
 #include <inttypes.h>
 #include <time.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-mon.h"
 #include "wire/json-rows.h"
 
-#define YEAR_S (365 * 86400)
-#define DECADE_S (10 * YEAR_S) /* `pvesm fence`: it seems to start in the future, so no reboot ends it */
-#define DAY_S 86400
-#define BLOCKLIST_REMEDY "add 'profile rbd' to its mon caps with `ceph auth caps`"
-#define CLOCKS_S 5 /* maximum difference between the clocks of a monitor and this node; Ceph warns at 0.05 s */
+#define CLOCKS_S 5 /* maximum difference between the clocks of two nodes */
 
 /* --- addresses */
 
@@ -102,30 +98,11 @@ static bool is_denied(int code)
         return code == -EACCES || code == -EPERM;
 }
 
-static int blocklist(CephCluster *c, const char *operation, const char *address, double seconds, STORAGED_ERR)
-{
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO_JSON *o = json_object_new_object();
-        int r;
-
-        (void) json_object_object_add(o, "prefix", json_object_new_string("osd blocklist"));
-        (void) json_object_object_add(o, "blocklistop", json_object_new_string(operation));
-        (void) json_object_object_add(o, "addr", json_object_new_string(address));
-        if (seconds > 0)
-                (void) json_object_object_add(o, "expire", json_object_new_double(seconds));
-        r = ceph_mon_object(c, o, NULL, &why);
-        if (is_denied(r) && str_eq(operation, "add"))
-                return error_set(err, r,
-                                 "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: %s",
-                                 c->storage, c->user, BLOCKLIST_REMEDY);
-        return r < 0 ? error_set(err, r, "%s", why.text) : r;
-}
-
 /* The monitors check the user's caps before they parse the address, so this changes nothing. */
 static int check_right(CephCluster *c, const char *operation, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = blocklist(c, operation, "storaged-probe/0", 0, &why);
+        int r = blocklist_command(c, operation, "storaged-probe/0", 0, &why);
 
         return r >= 0 || r == -EINVAL ? 0 : error_set(err, r, "%s", why.text);
 }
@@ -157,7 +134,7 @@ static int fence_clients(CephCluster *c, const char *node, json_object *clients,
 
         for (size_t i = 0; i < n; i++) {
                 const char *client = json_object_get_string(json_object_array_get_idx(clients, i));
-                int r = client ? blocklist(c, "add", client, YEAR_S, err) : -EINVAL;
+                int r = client ? blocklist_command(c, "add", client, BLOCKLIST_YEAR_S, err) : -EINVAL;
 
                 if (r < 0)
                         return r;
@@ -172,7 +149,7 @@ static int fence_address(CephCluster *c, const char *node, const char *ip, bool 
         int r;
 
         entry_of_address(ip, entry);
-        r = blocklist(c, "add", entry, may_undo ? YEAR_S : DAY_S, err);
+        r = blocklist_add(c, entry, may_undo ? BLOCKLIST_YEAR_S : BLOCKLIST_DAY_S, err);
         if (r < 0)
                 return r;
         c->host->log(c->host->handle, STORAGED_LOG_WARNING, "node '%s': all clients of address %s are fenced%s", node,
@@ -218,23 +195,6 @@ int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_
 
 /* --- after a reboot */
 
-int ceph_fence_time(const char *until, int64_t *ret)
-{
-        struct tm t = { 0 };
-        const char *rest = strptime(until, "%Y-%m-%dT%H:%M:%S", &t), *zone;
-        int hours, minutes;
-        int64_t end;
-
-        if (!rest)
-                return -EINVAL;
-        zone = strpbrk(rest, "+-");
-        if (!zone || sscanf(zone + 1, "%2d%2d", &hours, &minutes) != 2)
-                return -EINVAL;
-        end = timegm(&t) - (int64_t) (zone[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
-        *ret = end - (end - time(NULL) > 2 * DAY_S ? YEAR_S : DAY_S);
-        return 0;
-}
-
 static int boot_time(int64_t *ret)
 {
         AUTO(fclosep) FILE *f = fopen("/proc/stat", "re");
@@ -247,38 +207,38 @@ static int boot_time(int64_t *ret)
 }
 
 /* Whether this node has booted since it was fenced: then the clients that had to be stopped are gone. */
-static bool has_booted_since(const char *until)
+static bool has_booted_since(int64_t made_s)
 {
-        int64_t made, booted;
+        int64_t booted_s;
 
-        return until && ceph_fence_time(until, &made) >= 0 && boot_time(&booted) >= 0 && booted >= made + CLOCKS_S;
+        return boot_time(&booted_s) >= 0 && booted_s >= made_s + CLOCKS_S;
 }
 
 int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], STORAGED_ERR)
 {
-        AUTO_JSON *list = NULL;
+        BlocklistEntry entry = { 0 };
         char ip[CEPH_ADDRESS_MAX], address[CEPH_ENTRY_MAX], rest[320] = "then it is unfenced automatically";
-        json_object *entry;
-        const char *until;
         bool has_booted, may_undo;
-        int64_t made;
         int r = ceph_own_address(c, ip, err);
 
-        if (r >= 0)
-                r = ceph_mon(c, &list, err, "osd blocklist ls", NULL);
         if (r < 0)
                 return r;
         entry_of_address(ip, address);
-        entry = ceph_json_find(list, "addr", address);
-        if (!entry)
-                return 0;
-        until = json_get_string(entry, "until");
-        if (until && ceph_fence_time(until, &made) >= 0 && made > time(NULL) + DAY_S)
+        r = blocklist_find(c, address, &entry, err);
+        if (r < 0 || entry.owner == BLOCKLIST_ABSENT)
+                return r;
+        if (entry.owner == BLOCKLIST_FOREIGN)
+                return error_set(err, -ESHUTDOWN,
+                                 "storage '%s': blocklisted: this node (%s) is on Ceph's blocklist until %s, and "
+                                 "storaged has no record of that entry; if it is no longer needed, reboot this node, "
+                                 "then run `ceph osd blocklist rm %s`",
+                                 c->storage, ip, entry.until, address);
+        if (entry.owner == BLOCKLIST_FENCE)
                 return error_set(err, -ESHUTDOWN,
                                  "storage '%s': blocklisted: this node (%s) is fenced; reboot it, then run "
                                  "`pvesm unfence %s` on another node",
                                  c->storage, ip, c->host->node);
-        has_booted = has_booted_since(until);
+        has_booted = has_booted_since(entry.record.made_s);
         may_undo = may_unfence(c);
         if (has_booted && may_undo) {
                 (void) snprintf(ret_entry, CEPH_ENTRY_MAX, "%s", address);
@@ -288,7 +248,7 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
                 (void) snprintf(rest, sizeof(rest),
                                 "an administrator must run `ceph osd blocklist rm %s`, which client.%.60s is not "
                                 "allowed to; the entry expires at %.40s",
-                                address, c->user, until ? until : "an unknown time");
+                                address, c->user, entry.until);
         return error_set(err, -ESHUTDOWN,
                          "storage '%s': blocklisted: this node (%s) was fenced because another one took over from it; "
                          "%s%s",
@@ -302,11 +262,11 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
 
         if (r <= 0)
                 return r;
-        r = blocklist(c, "rm", address, 0, err);
+        r = blocklist_lift(c, address, err);
         if (r < 0)
                 return r;
         c->host->log(c->host->handle, STORAGED_LOG_WARNING,
-                     "this node has rebooted since it was fenced: removing %s from the blocklist", address);
+                     "this node has rebooted since it was fenced: lifting storaged's blocklist entry %s", address);
         r = rados_wait_for_latest_osdmap(c->rados);
         return r < 0 ? ceph_fail(c, r, err, "wait for the map in which this node is not fenced") : 1;
 }
@@ -342,25 +302,39 @@ int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR)
                          c->user, c->host->node);
 }
 
+static int unfence_address(CephCluster *c, const char *address, STORAGED_ERR)
+{
+        BlocklistEntry entry = { 0 };
+        int r = blocklist_find(c, address, &entry, err);
+
+        if (r < 0 || entry.owner == BLOCKLIST_ABSENT)
+                return r;
+        if (entry.owner == BLOCKLIST_FOREIGN) {
+                c->host->log(c->host->handle, STORAGED_LOG_WARNING,
+                             "%s stays on Ceph's blocklist until %s: storaged has no record of that entry", address,
+                             entry.until);
+                return 0;
+        }
+        r = blocklist_lift(c, address, err);
+        if (is_denied(r))
+                return error_set(err, r,
+                                 "client.%s may not remove entries: run `ceph osd blocklist rm %s` as an "
+                                 "administrator, then try again",
+                                 c->user, address);
+        return r;
+}
+
 static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, STORAGED_ERR)
 {
-        AUTO_JSON *list = NULL;
-        int r = ceph_mon(c, &list, err, "osd blocklist ls", NULL);
+        int r = 0;
 
         for (size_t i = 0; r >= 0 && i < addresses->n; i++) {
                 char entry[CEPH_ENTRY_MAX];
 
                 entry_of_address(addresses->items[i], entry);
-                if (!is_fence && !ceph_json_find(list, "addr", entry))
-                        continue;
                 r = -ETIMEDOUT; /* each change waits for a new map, which may take longer than a command may */
                 for (int k = 0; r == -ETIMEDOUT && k < 3; k++)
-                        r = blocklist(c, is_fence ? "add" : "rm", entry, is_fence ? DECADE_S : 0, err);
-                if (!is_fence && is_denied(r))
-                        return error_set(err, r,
-                                         "client.%s may not remove entries: run `ceph osd blocklist rm %s` as an "
-                                         "administrator, then try again",
-                                         c->user, entry);
+                        r = is_fence ? blocklist_add(c, entry, BLOCKLIST_FENCE_S, err) : unfence_address(c, entry, err);
         }
         return r;
 }
@@ -368,13 +342,13 @@ static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, S
 static int confirm_all(CephCluster *c, const StrList *addresses, STORAGED_ERR)
 {
         AUTO_JSON *list = NULL;
-        int r = ceph_mon(c, &list, err, "osd blocklist ls", NULL);
+        int r = blocklist_read(c, &list, err);
 
         for (size_t i = 0; r >= 0 && i < addresses->n; i++) {
                 char entry[CEPH_ENTRY_MAX];
 
                 entry_of_address(addresses->items[i], entry);
-                if (!ceph_json_find(list, "addr", entry))
+                if (!json_get(list, entry))
                         return error_set(err, -EBUSY, "%s is not on Ceph's blocklist", entry);
         }
         if (r < 0)

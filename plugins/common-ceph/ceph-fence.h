@@ -24,16 +24,12 @@ int ceph_client_tell(CephCluster *c, const char *const *clients, size_t n, char 
  */
 int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_ERR);
 /*
- * Removes this node's address from the blocklist if the node has booted since it was fenced. 1: done; 0: it is not on
- * the list; -ESHUTDOWN: it stays, and `err` says why.
+ * Lifts the entry that a takeover has made for this node's address, if the node has booted since. 1: done; 0: it is not
+ * on the list; -ESHUTDOWN: it stays, and `err` says why.
  */
 int ceph_unfence_self(CephCluster *c, STORAGED_ERR);
 /* A dry run of this. 1: *ret_entry would be removed. */
 int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], STORAGED_ERR);
-/*
- * When an entry was created, computed from "until" ("2027-11-21T13:33:51.446204+0000"): seconds since 1970, or -EINVAL.
- */
-int ceph_fence_time(const char *until, int64_t *ret);
 
 /* Prepares a connection to the same cluster as client.admin. -EOPNOTSUPP: this node does not have that keyring. */
 int ceph_fence_find_admin(const CephCluster *c, CephCluster *ret, STORAGED_ERR);

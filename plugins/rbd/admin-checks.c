@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <rbd/librbd.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-fence.h"
 #include "wire/json-rows.h"
 
@@ -233,12 +234,10 @@ static bool address_is_ours(const char *address)
 /* Entries of the blocklist that fence all of this node: {"A:0/0": "until"}. */
 static int our_entries(Admin *a, json_object *found, STORAGED_ERR)
 {
-        AUTO_JSON *map = NULL;
-        json_object *entries;
-        int r = ceph_mon(&a->cluster, &map, err, "osd dump", NULL);
+        AUTO_JSON *entries = NULL;
+        int r = blocklist_read(&a->cluster, &entries, err);
 
-        entries = json_get(map, "blocklist");
-        if (r < 0 || !json_object_is_type(entries, json_type_object))
+        if (r < 0)
                 return r;
         json_object_object_foreach (entries, entry, until) {
                 char address[INET6_ADDRSTRLEN];
@@ -267,7 +266,7 @@ static int explain_blocklisted(Admin *a, json_object *detail, json_object *lines
         return our_entries(a, lines, err);
 }
 
-/* Safe if the entry is older than this node's last boot: then the clients that it had to stop are gone. */
+/* Safe if a takeover has made the entry before this node's last boot: the clients that it had to stop are gone. */
 static int repair_blocklisted(Admin *a, bool dry_run, json_object *steps, STORAGED_ERR)
 {
         AUTO_JSON *left = json_object_new_array();

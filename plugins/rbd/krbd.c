@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-kernel.h"
 #include "common-ceph/ceph-mon.h"
 #include "common/sysfs.h"
@@ -97,11 +98,10 @@ static void list_blocklisted(RbdStore *s, StrList *ret)
         AUTO_JSON *entries = NULL;
         char address[512];
 
-        if (list_devices(s, &all, NULL) < 0 || all.n == 0 ||
-            ceph_mon(&s->cluster, &entries, NULL, "osd blocklist ls", NULL) < 0)
+        if (list_devices(s, &all, NULL) < 0 || all.n == 0 || blocklist_read(&s->cluster, &entries, NULL) < 0)
                 return;
         for (size_t i = 0; i < all.n; i++)
-                if (ceph_json_find(entries, "addr", read_attribute(all.items[i], "client_addr", address)))
+                if (json_get(entries, read_attribute(all.items[i], "client_addr", address)))
                         (void) strlist_adds(ret, all.items[i]);
 }
 

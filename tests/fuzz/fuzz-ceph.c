@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "common-ceph/ceph-fence.h"
@@ -60,11 +61,11 @@ static void parse_words(const char *text)
 {
         char ip[CEPH_ADDRESS_MAX], key[CEPH_KEY_MAX];
         unsigned char bytes[16];
-        int64_t made;
+        int64_t end;
 
         if (ceph_address_ip(text, ip) == 0)
                 assert(strlen(ip) < sizeof(ip));
-        (void) ceph_fence_time(text, &made);
+        (void) blocklist_parse_time(text, &end);
         (void) ceph_keyring_find_flaw(text, strlen(text));
         (void) ceph_keyring_find(text, "a", key, sizeof(key));
         assert(ceph_keyring_decode(text, bytes, sizeof(bytes)) <= (int) sizeof(bytes));

@@ -300,6 +300,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
         [RECORD_FENCE_NODE] = { .path = OURS "fencing/node-*.json",
                                 FATE(DROPPED, REPLACED),
                                 .flags = RECORD_NEWLINE | RECORD_DISPOSABLE },
+        [RECORD_BLOCKLIST] = { .path = OURS "blocklist/*.json", FATE(DROPPED, REPLACED), .flags = RECORD_OPAQUE },
         [RECORD_RESERVATION_KEY] = { .place = RECORD_IN_RUN,
                                      .path = "reservation-key",
                                      FATE(KEPT, KEPT),

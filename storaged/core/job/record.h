@@ -65,6 +65,7 @@ enum record_kind {
         RECORD_ARCHIVE,
         RECORD_FENCED,
         RECORD_FENCE_NODE,
+        RECORD_BLOCKLIST,
         RECORD_RESERVATION_KEY,
         RECORD_FENCE_DEVICES,
         RECORD_DEVICE_FAILURES,

@@ -3,7 +3,10 @@
 """pvesm fence with Ceph: the blocklist, takeovers, crashes, and caps for a node that keeps another pool."""
 import json
 import os
+import shutil
 import sys
+import time
+from datetime import datetime
 from pathlib import Path
 from unittest import mock
 
@@ -62,6 +65,39 @@ class Pool(Base):
         wait_until(lambda: "pvesm unfence n2" in self.n2.status("kube").get("reason", ""), "n2 says what to do")
         self.n1.pvesm("unfence", "n2", "--force")
         wait_until(lambda: self.trial(self.n2) == "accepted", "n2 writes")
+
+    def test_unfence_lifts_only_the_entry_of_the_fence(self):
+        def add(days):
+            self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
+            self.mon("osd blocklist", blocklistop="add", addr=ENTRY, expire=days * 86400.0)
+
+        def days_left():
+            until = self.mon("osd dump")["blocklist"].get(ENTRY)
+            return until and round((datetime.fromisoformat(until).timestamp() - time.time()) / 86400)
+
+        self.add_rbd(pool="rbd")
+        self.wait_recorded()
+        with self.subTest("the administrator's earlier entry stays, and is too short if it ends within a day"):
+            add(0.1)
+            refusal = self.n1.pvesm("fence", "n2", check=False)
+            self.assertIn("Ceph does not prolong an entry", refusal.out + refusal.err)
+            add(7)
+            self.n1.pvesm("fence", "n2")
+            self.n1.pvesm("unfence", "n2", "--force")
+            self.assertEqual(days_left(), 7)
+        with self.subTest("a later one stays"):
+            self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
+            self.n1.pvesm("fence", "n2")
+            self.assertEqual(days_left(), 3650)
+            add(30)
+            self.n1.pvesm("unfence", "n2", "--force")
+            self.assertEqual(days_left(), 30)
+        with self.subTest("0.4.0 recorded only the fenced node"):
+            self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
+            self.n1.pvesm("fence", "n2")
+            shutil.rmtree(Path(self.n1.root, "etc/pve/priv/storaged/blocklist"))
+            self.n1.pvesm("unfence", "n2", "--force")
+            self.assertIsNone(days_left())
 
     def test_a_fence_is_confirmed_once_for_each_storage(self):
         self.add_rbd(pool="rbd")

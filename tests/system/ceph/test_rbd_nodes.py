@@ -2,16 +2,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two nodes and one rbd storage: exclusive access, fencing of dead nodes, and live migration."""
 import contextlib
+import json
 import os
 import signal
 import subprocess
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from ceph import CephNodes, Qemu, scaled
 from harness import main, needs_program, wait_until
-
-YEAR = 365 * 86400
 
 
 class Writer:
@@ -216,48 +216,63 @@ class Nodes(CephNodes):
         self.assertNotIn("10.77.1.1:0/0", self.blocklist())
         self.assert_harmless(w)
 
-    def test_the_fenced_node_comes_back_only_by_a_reboot(self):
+    def fence_n1(self):
+        """n2 takes the volume over. n1 then runs on, and finds itself blocklisted."""
         self.activate(self.n1)
-        self.n1.settled("kube", "active")
-        with open("/proc/uptime", encoding="ascii") as f:
-            uptime = float(f.read().split()[0])
-        self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1", expire=float(YEAR))
-        row = wait_until(lambda: (lambda r: r if r["state"] != "active" else None)(self.n1.status("kube")), "n1 is out")
-        self.assertIn("blocklisted", wait_until(lambda: (lambda r: r if "blocklisted" in r else None)(self.n1.status("kube")["reason"]),
-                                                f"the reason; it was {row}"))
+        self.freeze(self.n1.pid)
+        self.take_over()
+        os.kill(self.n1.pid, signal.SIGCONT)
+
+    def pretend_reboot(self):
+        """Dates the record of the takeover back to before this machine's boot."""
+        path, = Path(self.n1.root, "etc/pve/priv/storaged/blocklist").iterdir()
+        record = json.loads(path.read_text())
+        record["made"] -= int(float(Path("/proc/uptime").read_text("ascii").split()[0])) + 600
+        path.write_text(json.dumps(record))
+
+    def wait_reason(self, words):
+        wait_until(lambda: words in self.n1.status("kube").get("reason", ""), words)
+
+    def test_the_fenced_node_comes_back_only_by_a_reboot(self):
+        self.fence_n1()
+        self.wait_reason("took over from it; reboot it")
         self.n2.settled("kube", "active")
         self.assertIn("10.77.1.1:0/0", self.blocklist())
-        # The same entry, from before this machine booted.
-        self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1")
-        self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1", expire=float(YEAR - uptime - 600))
+        self.pretend_reboot()
         wait_until(lambda: "10.77.1.1:0/0" not in self.blocklist(), "n1 takes its old entry away", 60, 0.2)
         self.n1.settled("kube", "active")
 
+    def test_an_entry_of_the_administrator_outlasts_a_takeover_and_a_reboot(self):
+        self.activate(self.n1)
+        uptime = float(Path("/proc/uptime").read_text("ascii").split()[0])
+        # It looks like that of a takeover from before this machine's boot.
+        self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1:0/0", expire=365 * 86400 - uptime - 600)
+        entries = self.mon("osd dump")["blocklist"]
+        self.wait_reason("storaged has no record of that entry")
+        self.take_over()
+        self.n1.stop()
+        self.n1 = self.start_node(1)
+        self.wait_reason("storaged has no record of that entry")
+        self.assertEqual(self.mon("osd dump")["blocklist"], entries)
+
     def test_a_fenced_node_whose_user_may_not_undo_it_says_who_has_to(self):
         self.use_plain_user()
-        self.n1.settled("kube", "active")
-        with open("/proc/uptime", encoding="ascii") as f:
-            uptime = float(f.read().split()[0])
-        for end, words in ((YEAR, "reboot it, then an administrator must run"), (YEAR - uptime - 600, "took over from it; an administrator must run")):
-            self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1:0/0", expire=float(end))
-            wait_until(lambda w=words: w in self.n1.status("kube").get("reason", ""), words)
-            self.assertIn("`ceph osd blocklist rm 10.77.1.1:0/0`", self.n1.status("kube")["reason"])
-            self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1:0/0")
+        self.fence_n1()
+        self.wait_reason("reboot it, then an administrator must run `ceph osd blocklist rm 10.77.1.1:0/0`")
+        self.pretend_reboot()
+        self.wait_reason("took over from it; an administrator must run `ceph osd blocklist rm 10.77.1.1:0/0`")
+        self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1:0/0")
         self.n1.settled("kube", "active")
 
     def test_a_fenced_node_is_repaired_after_its_boot_only(self):
         there = ("--check", "STORAGED_BLOCKLISTED", "--monhost", self.ADDRESSES[0], "--keyring", os.path.join(self.tmp, "kube.keyring"))
-        with open("/proc/uptime", encoding="ascii") as f:
-            uptime = float(f.read().split()[0])
+        self.fence_n1()
         self.n1.pvesm("set", "kube", "--disable", "1")  # an active one comes back by itself
-        self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1", expire=float(YEAR))
-        self.addCleanup(lambda: self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1"))
         self.assertIn("10.77.1.1:0/0", self.n1.pvesm("ceph", "health", *there[2:]).out)
         r = self.n1.pvesm("ceph", "repair", *there, check=False)
         self.assertNotEqual(r.rc, 0)
         self.assertIn("reboot", r.out + r.err)
-        self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1")
-        self.mon("osd blocklist", blocklistop="add", addr="10.77.1.1", expire=float(YEAR - uptime - 600))
+        self.pretend_reboot()
         self.n1.pvesm("ceph", "repair", *there, "--dry-run", "1")
         self.assertIn("10.77.1.1:0/0", self.blocklist())
         self.n1.pvesm("ceph", "repair", *there)

@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "common-ceph/ceph-blocklist.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "common-ceph/ceph-fence.h"
@@ -232,23 +233,35 @@ static void address_of_a_client(void **state)
 }
 
 /* An entry of a year that ends in a year less an hour was made an hour ago; one of a day likewise. */
-static void time_of_an_entry(void **state)
+static void end_of_an_entry(void **state)
 {
-        time_t now = time(NULL), ends[] = { now + 365 * 86400 - 3600, now + 86400 - 3600 };
-        char text[64];
+        int64_t end = 0;
 
         (void) state;
-        for (size_t i = 0; i < 2; i++) {
-                struct tm tm;
-                int64_t made = 0;
+        assert_int_equal(blocklist_parse_time("2027-01-01T00:00:00.446204+0000", &end), 0);
+        assert_int_equal(end, 1798761600);
+        assert_int_equal(blocklist_parse_time("2027-01-01T00:00:00.446204-0130", &end), 0);
+        assert_int_equal(end, 1798761600 + 5400);
+        assert_int_equal(blocklist_parse_time("soon", &end), -EINVAL);
+        assert_int_equal(blocklist_parse_time("2026-11-21T13:33:51", &end), -EINVAL);
+}
 
-                assert_non_null(gmtime_r(&ends[i], &tm));
-                assert_true(strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S.446204+0000", &tm) > 0);
-                assert_int_equal(ceph_fence_time(text, &made), 0);
-                assert_int_equal(made, now - 3600);
+static void only_a_recorded_entry_is_ours(void **state)
+{
+        const int64_t now = 1798761600, day = BLOCKLIST_DAY_S, year = BLOCKLIST_YEAR_S;
+        const int64_t lengths[] = { 3600, day - 600, day, 7 * day, 30 * day, year - 600, year, 3 * year, 20 * year };
+        const BlocklistRecord none = { 0 }, takeover = { .end_s = now + 100 * day };
+        const BlocklistRecord fence = { .end_s = now + 2 * year, .is_fence = true };
+
+        (void) state;
+        for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++) {
+                assert_int_equal(blocklist_find_owner(&none, now + lengths[i], now), BLOCKLIST_FOREIGN);
+                assert_int_equal(blocklist_find_owner(&takeover, now + lengths[i], now), BLOCKLIST_FOREIGN);
+                assert_int_equal(blocklist_find_owner(&fence, now + lengths[i], now), BLOCKLIST_FOREIGN);
         }
-        assert_int_equal(ceph_fence_time("soon", &(int64_t) { 0 }), -EINVAL);
-        assert_int_equal(ceph_fence_time("2026-11-21T13:33:51", &(int64_t) { 0 }), -EINVAL);
+        assert_int_equal(blocklist_find_owner(&takeover, takeover.end_s + 2, now), BLOCKLIST_TAKEOVER);
+        assert_int_equal(blocklist_find_owner(&fence, fence.end_s, now), BLOCKLIST_FENCE);
+        assert_int_equal(blocklist_find_owner(&none, now + 9 * year, now), BLOCKLIST_FENCE); /* made by 0.4.0 */
 }
 
 static void key_of_a_user(void **state)
@@ -407,7 +420,8 @@ int main(void)
                 cmocka_unit_test(header_of_a_flattened_clone),
                 cmocka_unit_test(headers_cut_short),
                 cmocka_unit_test(address_of_a_client),
-                cmocka_unit_test(time_of_an_entry),
+                cmocka_unit_test(end_of_an_entry),
+                cmocka_unit_test(only_a_recorded_entry_is_ours),
                 cmocka_unit_test(key_of_a_user),
                 cmocka_unit_test(key_in_other_forms),
                 cmocka_unit_test(system_of_a_guest),

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A record is a file in the cluster directory, because a blocklisted node can't read a pool. It is written before the
+ * entry is added, so an interrupted fence leaves no entry without a record. It names an entry by its address and its
+ * end: if somebody else replaces the entry, the end changes, and the entry is no longer storaged's.
+ */
+#include "common-ceph/ceph-blocklist.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "common-ceph/ceph-mon.h"
+
+#define RECORD_DIRECTORY "/etc/pve/priv/storaged/blocklist"
+#define RECORD_MAX 1024
+#define PATH_SIZE 768
+
+/* --- decisions */
+
+int blocklist_parse_time(const char *until, int64_t *ret)
+{
+        struct tm t = { 0 };
+        const char *rest = strptime(until, "%Y-%m-%dT%H:%M:%S", &t), *zone;
+        int hours, minutes;
+
+        if (!rest)
+                return -EINVAL;
+        zone = strpbrk(rest, "+-");
+        if (!zone || sscanf(zone + 1, "%2d%2d", &hours, &minutes) != 2)
+                return -EINVAL;
+        *ret = timegm(&t) - (int64_t) (zone[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
+        return 0;
+}
+
+static bool names_entry(const BlocklistRecord *record, int64_t end_s)
+{
+        return record->end_s > 0 && record->end_s >= end_s - BLOCKLIST_TOLERANCE_S &&
+               record->end_s <= end_s + BLOCKLIST_TOLERANCE_S;
+}
+
+enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t end_s, int64_t now_s)
+{
+        if (names_entry(record, end_s))
+                return record->is_fence ? BLOCKLIST_FENCE : BLOCKLIST_TAKEOVER;
+        /*
+         * Up to 0.4.0, `pvesm fence` recorded only the address, in the record of fenced nodes. Such an entry is known
+         * by its length, and only `unfence` lifts it, for the addresses that this record names.
+         */
+        if (end_s > now_s + BLOCKLIST_FENCE_S / 2 && end_s <= now_s + BLOCKLIST_FENCE_S + BLOCKLIST_TOLERANCE_S)
+                return BLOCKLIST_FENCE;
+        return BLOCKLIST_FOREIGN;
+}
+
+/* --- records */
+
+static void make_record_path(CephCluster *c, const char *address, char ret[static PATH_SIZE])
+{
+        char fsid[40] = "";
+
+        (void) rados_cluster_fsid(c->rados, fsid, sizeof(fsid));
+        (void) snprintf(ret, PATH_SIZE, "%.500s" RECORD_DIRECTORY "/%s-%.*s.json", c->host->root, fsid,
+                        (int) strcspn(address, "/"), address);
+}
+
+static BlocklistRecord load_record(CephCluster *c, const char *address)
+{
+        AUTO(closep) int fd = -EBADF;
+        AUTO_JSON *o = NULL;
+        char path[PATH_SIZE], text[RECORD_MAX];
+        ssize_t n;
+
+        make_record_path(c, address, path);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        n = fd < 0 ? -1 : read(fd, text, sizeof(text));
+        if (n > 0)
+                o = ceph_mon_parse(text, (size_t) n);
+        return (BlocklistRecord) { .made_s = (int64_t) json_get_uint(o, "made", 0),
+                                   .end_s = (int64_t) json_get_uint(o, "end", 0),
+                                   .is_fence = json_get_bool(o, "fence", false) };
+}
+
+static int store_record(CephCluster *c, const char *address, const BlocklistRecord *record)
+{
+        AUTO(freep) char *directory = NULL, *temporary = NULL;
+        AUTO(closep) int fd = -EBADF;
+        char path[PATH_SIZE];
+        int r;
+
+        make_record_path(c, address, path);
+        if (str_printf(&directory, "%s" RECORD_DIRECTORY, c->host->root) < 0 ||
+            str_printf(&temporary, "%s.tmp.%s.%d", path, c->host->node, getpid()) < 0)
+                return -ENOMEM;
+        (void) mkdir(directory, 0700); /* if it is missing, open() fails */
+        fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+        if (fd < 0)
+                return -errno;
+        if (dprintf(fd, "{\"made\":%" PRId64 ",\"end\":%" PRId64 ",\"fence\":%d}\n", record->made_s, record->end_s,
+                    record->is_fence) > 0 &&
+            fsync(fd) == 0 && rename(temporary, path) == 0)
+                return 0;
+        r = -errno;
+        (void) unlink(temporary);
+        return r;
+}
+
+/* --- the list */
+
+/* The answer of `osd blocklist ls` has changed its form after Ceph 20, but that of `osd dump` has not. */
+int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR)
+{
+        AUTO_JSON *map = NULL;
+        int r = ceph_mon(c, &map, err, "osd dump", NULL);
+
+        if (r < 0)
+                return r;
+        if (!json_object_is_type(json_get(map, "blocklist"), json_type_object))
+                return error_set(err, -EPROTO, "storage '%s': Ceph's blocklist has an unknown form", c->storage);
+        *ret = json_object_get(json_get(map, "blocklist"));
+        return 0;
+}
+
+int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STORAGED_ERR)
+{
+        BlocklistEntry entry = { .owner = BLOCKLIST_ABSENT };
+        AUTO_JSON *list = NULL;
+        const char *until;
+        int r = blocklist_read(c, &list, err);
+
+        if (r < 0)
+                return r;
+        until = json_get_string(list, address);
+        if (until) {
+                const BlocklistRecord record = load_record(c, address);
+
+                if (blocklist_parse_time(until, &entry.end_s) < 0)
+                        return error_set(err, -EPROTO, "storage '%s': Ceph's blocklist has an unknown form",
+                                         c->storage);
+                (void) snprintf(entry.until, sizeof(entry.until), "%s", until);
+                entry.owner = blocklist_find_owner(&record, entry.end_s, time(NULL));
+                if (names_entry(&record, entry.end_s))
+                        entry.record = record;
+        }
+        *ret = entry;
+        return 0;
+}
+
+int blocklist_command(CephCluster *c, const char *operation, const char *address, int64_t seconds, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *o = json_object_new_object();
+        int r;
+
+        (void) json_object_object_add(o, "prefix", json_object_new_string("osd blocklist"));
+        (void) json_object_object_add(o, "blocklistop", json_object_new_string(operation));
+        (void) json_object_object_add(o, "addr", json_object_new_string(address));
+        if (seconds > 0)
+                (void) json_object_object_add(o, "expire", json_object_new_double((double) seconds));
+        r = ceph_mon_object(c, o, NULL, &why);
+        if ((r == -EACCES || r == -EPERM) && str_eq(operation, "add"))
+                return error_set(err, r,
+                                 "storage '%s': permission denied: client.%s may not add to Ceph's blocklist: %s",
+                                 c->storage, c->user, BLOCKLIST_REMEDY);
+        return r < 0 ? error_set(err, r, "%s", why.text) : r;
+}
+
+/* A missing record only keeps the entry from being lifted, so the fence goes on without it. */
+static void note_entry(CephCluster *c, const char *address, const BlocklistRecord *record)
+{
+        int r = store_record(c, address, record);
+
+        if (r < 0)
+                c->host->log(c->host->handle, STORAGED_LOG_WARNING,
+                             "can't record the blocklist entry %s, so it may have to be removed by hand: %s", address,
+                             strerror(-r));
+}
+
+static int rely_on_foreign_entry(CephCluster *c, const char *address, const BlocklistEntry *entry, STORAGED_ERR)
+{
+        if (entry->end_s < time(NULL) + BLOCKLIST_DAY_S - BLOCKLIST_TOLERANCE_S)
+                return error_set(err, -EBUSY,
+                                 "storage '%s': somebody else has blocklisted %s only until %s, and Ceph does not "
+                                 "prolong an entry: run `ceph osd blocklist rm %s`, then try again",
+                                 c->storage, address, entry->until, address);
+        c->host->log(c->host->handle, STORAGED_LOG_WARNING,
+                     "somebody else has already blocklisted %s, so the fence ends at %s: reboot the node before then",
+                     address, entry->until);
+        return 0;
+}
+
+/* Ceph ignores the new end of an entry that exists. Removing that entry first would let the node write meanwhile. */
+int blocklist_add(CephCluster *c, const char *address, int64_t seconds, STORAGED_ERR)
+{
+        const bool is_fence = seconds == BLOCKLIST_FENCE_S;
+        BlocklistEntry entry = { 0 };
+        int r = blocklist_find(c, address, &entry, err);
+
+        if (r < 0)
+                return r;
+        if (entry.owner == BLOCKLIST_FOREIGN)
+                return rely_on_foreign_entry(c, address, &entry, err);
+        if (entry.owner == BLOCKLIST_ABSENT) {
+                const int64_t now_s = time(NULL);
+
+                note_entry(c, address, &(BlocklistRecord) { now_s, now_s + seconds, is_fence });
+                return blocklist_command(c, "add", address, seconds, err);
+        }
+        if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) { /* from now on, no reboot lifts it */
+                entry.record.is_fence = true;
+                note_entry(c, address, &entry.record);
+        }
+        return 0;
+}
+
+int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR)
+{
+        char path[PATH_SIZE];
+        int r = blocklist_command(c, "rm", address, 0, err);
+
+        if (r < 0)
+                return r;
+        make_record_path(c, address, path);
+        (void) unlink(path); /* a record that is left names no entry */
+        return 0;
+}
