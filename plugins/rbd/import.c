@@ -329,7 +329,7 @@ int import_clean(RbdStore *s, STORAGED_ERR)
         for (size_t i = 0; i < n; i++) {
                 if (strncmp(images[i].name, ours, strlen(ours)) != 0 || !is_abandoned(s, images[i].name))
                         continue;
-                r = image_is_large(s, images[i].id) ? trash_put(s, images[i].name, NULL)
+                r = image_is_large(s, images[i].id) ? removal_begin(s, images[i].name, NULL)
                                                     : remove_temporary(s, images[i].name);
                 host->log(host->handle, r < 0 ? STORAGED_LOG_WARNING : STORAGED_LOG_INFO,
                           "%s '%s', left by an interrupted import", r < 0 ? "can't remove" : "removed", images[i].name);

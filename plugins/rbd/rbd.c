@@ -250,13 +250,13 @@ static int rbdstore_activate_storage(void *self, STORAGED_ERR)
         if (r < 0)
                 return r;
         ceph_watch_extend(&s->cluster.watch, 3 * CEPH_SHORT_MS);
-        r = trash_clean(s, &why);
+        r = removal_clean(s, &why);
         ceph_watch_again(&s->cluster.watch);
         if (r >= 0)
                 r = import_clean(s, &why);
         if (r != -ETIMEDOUT)
                 return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : r;
-        /* Guests don't need the trash, and each image is checked for an interrupted change before it is used. */
+        /* Guests don't need that space, and each image is checked for an interrupted change before it is used. */
         s->cluster.host->log(s->cluster.host->handle, STORAGED_LOG_WARNING, "%s", why.text);
         return 0;
 }

@@ -112,11 +112,11 @@ int rbdstore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
  */
 int volume_pick_name(RbdStore *s, uint32_t vmid, char *ret, size_t size, STORAGED_ERR);
 int volume_create(RbdStore *s, const char *name, uint64_t bytes, STORAGED_ERR);
-/* trash.c */
+/* removal.c */
 int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR);
 int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR);
-int trash_put(RbdStore *s, const char *name, STORAGED_ERR);
-int trash_clean(RbdStore *s, STORAGED_ERR); /* finishes interrupted removals */
+int removal_begin(RbdStore *s, const char *name, STORAGED_ERR);
+int removal_clean(RbdStore *s, STORAGED_ERR); /* finishes interrupted removals */
 int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR);
 /* snapshot.c */

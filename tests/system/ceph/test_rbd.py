@@ -10,7 +10,7 @@ from ceph import CephTest
 from harness import BUILD, GiB, MiB, main, wait_until
 
 # Where a worker is killed by the contract suite: between two steps that change something.
-FAULTS = ["rbd.alloc.before", "rbd.alloc.created", "rbd.resize.before", "rbd.free.marked", "rbd.free.in-trash"]
+FAULTS = ["rbd.alloc.before", "rbd.alloc.created", "rbd.resize.before", "rbd.free.checked", "rbd.free.renamed"]
 
 
 class Volumes(CephTest):

@@ -377,15 +377,15 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
             "rbd.rename.before": lambda d: d.request("POST", at("kube", "/rename"), dict(volume=v[0], vmid=300)),
             "rbd.activate.checked": lambda d: d.request("POST", at("kube", "/activate"), dict(volume=v[0])),
             "rbd.alloc.created": lambda d: d.request("POST", at("kube", "/content"), dict(vmid=101, filename="", size="4096")),
-            "rbd.free.marked": lambda d: d.request("DELETE", at("kube", "/content/" + v[3])),
-            "rbd.free.in-trash": lambda d: d.request("DELETE", at("kube", "/content/" + v[2])),
+            "rbd.free.checked": lambda d: d.request("DELETE", at("kube", "/content/" + v[3])),
+            "rbd.free.renamed": lambda d: d.request("DELETE", at("kube", "/content/" + v[2])),
         }
         for point, operation in steps.items():
             with self.subTest(point):
                 d = self.killed_at(point, operation)
                 self.assertEqual([s["name"] for s in d.get(at("kube", "/snapshot"), volume=v[0])], ["s1"], "all or nothing")
         d.put(at("kube", "/resize"), volume=v[0], size="8192")
-        wait_until(lambda: not self.leftovers(pool)["trash"], "the trash is empty", 60, 0.5)
+        wait_until(lambda: "storaged-freed~" not in str(self.leftovers(pool)), "the removal is finished", 60, 0.5)
         self.assertNotIn(v[2], d.volids("kube"), "freed is freed")
         self.assertIn(v[3], d.volids("kube"), "not yet freed is whole")
         d.done(d.delete(at("kube", "/content/" + v[3])))
@@ -394,11 +394,11 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
         pool = self.add_rbd()
         other = self.d.alloc("kube", vmid=100, size="4096")
         self.d.pvesm("free", self.d.alloc("kube", vmid=101, size="8G"))
-        self.assertEqual(self.leftovers(pool)["trash"], [])
+        self.assertEqual(self.leftovers(pool), {"images": ["vm-100-disk-0"], "trash": []})
         # Without an object map, this takes hours.
         self.python("rbd.RBD().create(io(sys.argv[1]), 'vm-102-disk-0', 500 << 40, old_format=False, features=rbd.RBD_FEATURE_LAYERING)", pool)
         self.d.delete(self.d.at("kube", "/content/kube:vm-102-disk-0"))
-        wait_until(lambda: self.leftovers(pool)["trash"], "the removal has begun", 60, 0.5)
+        wait_until(lambda: "storaged-freed~" in str(self.leftovers(pool)), "the removal has begun", 60, 0.5)
         self.d.pvesm("activate", other)
         self.d.alloc("kube", vmid=103, size="4096")
         self.d.kill()
@@ -409,7 +409,7 @@ print(json.dumps({'images': rbd.RBD().list(ctx), 'trash': [t['name'] for t in rb
     def test_the_next_removal_finishes_a_large_one(self):
         pool = self.add_rbd()
         large = self.d.alloc("kube", vmid=100, size="8G")
-        d = self.killed_at("rbd.free.in-trash", lambda d: d.request("DELETE", d.at("kube", "/content/" + large)))
+        d = self.killed_at("rbd.free.renamed", lambda d: d.request("DELETE", d.at("kube", "/content/" + large)))
         d.stop()
         self.python("rbd.RBD().create(io(sys.argv[1]), sys.argv[2], 8 << 30)", pool, f"storaged-import~{self.d.node}~1~1")
         d = self.start_daemon()

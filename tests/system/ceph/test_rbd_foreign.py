@@ -40,18 +40,64 @@ class PoolCase(CephTest):
 
 
 class Trash(PoolCase):
-    """Only what a removal of this node put into the trash is emptied, whatever marks an image bears."""
+    """Only what a removal on this node has left is deleted, whatever marks an image bears."""
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         ceph.command(cls.lab, {"prefix": "config set", "who": "osd", "name": "osd_client_watch_timeout", "value": "10"})
 
-    def free_is_killed(self, point, volume):
-        self.d.stop()
-        self.d = self.start_daemon(env={"STORAGED_FAULTS": f"{point}=kill"})
-        self.d.settled("kube", "active")
-        self.free_fails(volume)
-        self.assertIn("killed", self.d.log)
+    def interrupt_as_0_4(self, is_moved):
+        """What a killed removal of 0.4.0 left: a marked image, which may already be in the trash."""
+        self.python("""
+ctx = io(sys.argv[1])
+with rbd.Image(ctx, 'vm-100-disk-0') as image:
+    image.metadata_set('storaged.freed', 'n1 ' + image.id())
+if sys.argv[2] == 'True':
+    rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 3)
+""", self.pool, is_moved)
+
+    def images(self):
+        return self.python("print(*rbd.RBD().list(io(sys.argv[1])))", self.pool).stdout.split()
+
+    def test_the_trash_policy_of_the_pool_keeps_a_volume_and_its_snapshots(self):
+        v = self.volume()
+        self.task("POST", "/snapshot", volume=v, snapname="s1")
+        self.python("""
+rbd.RBD().pool_metadata_set(io(sys.argv[1]), 'conf_rbd_move_to_trash_on_remove', 'true')
+rbd.RBD().pool_metadata_set(io(sys.argv[1]), 'conf_rbd_move_to_trash_on_remove_expire_seconds', '604800')
+""", self.pool)
+        self.d.pvesm("free", v)
+        self.assertIn("is kept in the trash", self.d.log)
+        self.d.pvesm("free", self.d.alloc("kube", vmid=101, size="8G"))
+        self.activate_anew()
+        self.d.pvesm("repair", "kube", check=False)
+        self.assertEqual((self.trash(), self.images()), (["vm-100-disk-0", "vm-101-disk-0", "vm-999-disk-0"], []))
+        self.assertEqual(self.d.get(self.d.at("kube", "/health")), [])
+        self.python("""
+ctx = io(sys.argv[1])
+entry, = (e for e in rbd.RBD().trash_list(ctx) if e['name'] == 'vm-100-disk-0')
+assert (entry['deferment_end_time'] - entry['deletion_time']).days == 7
+rbd.RBD().trash_restore(ctx, entry['id'], entry['name'])
+""", self.pool)
+        self.assertEqual([s["name"] for s in self.d.get(self.d.at("kube", "/snapshot"), volume=v)], ["s1"])
+
+    def test_a_rename_that_was_cut_off_is_repeated_or_finished(self):
+        first, second = self.volume(100), self.volume(101)
+        self.task("POST", "/snapshot", volume=second, snapname="s1")
+        self.python("""
+ctx = io(sys.argv[1])
+def freed(name):
+    with rbd.Image(ctx, name, read_only=True) as image:
+        return f'storaged-freed~n1~{image.id()}~{name}'
+ctx.write_full('rbd_id.' + freed('vm-100-disk-0'), ctx.read('rbd_id.vm-100-disk-0'))  # after its first step
+old = ctx.read('rbd_id.vm-101-disk-0')
+rbd.RBD().rename(ctx, 'vm-101-disk-0', freed('vm-101-disk-0'))
+ctx.write_full('rbd_id.vm-101-disk-0', old)  # before its last step
+""", self.pool)
+        self.assertEqual(self.d.volids("kube"), [first])
+        self.d.pvesm("free", first)
+        self.assertEqual((self.images(), self.trash()), ([], []))
+        self.assertEqual(self.volume(101), second)
 
     def activate_anew(self):
         """A new daemon activates the storage with its first change."""
@@ -63,7 +109,7 @@ class Trash(PoolCase):
     def test_a_living_image_is_not_emptied(self):
         v = self.volume()
         self.python("rbd.Image(io(sys.argv[1]), 'vm-100-disk-0').write(b'precious', 0)", self.pool)
-        self.free_is_killed("rbd.free.marked", v)
+        self.interrupt_as_0_4(is_moved=False)
         self.activate_anew()
         self.assertIn(v, self.d.volids("kube"))
         # An administrator keeps it for 30 days, and another one that he only moved away, as `rbd trash mv` does.
@@ -83,7 +129,7 @@ rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 0)
 
     def test_a_clone_does_not_inherit_the_mark(self):
         v = self.volume()
-        self.free_is_killed("rbd.free.marked", v)
+        self.interrupt_as_0_4(is_moved=False)
         self.activate_anew()
         base = wait_until(lambda: (lambda s: s.get("result") if s["exitstatus"] == "OK" else None)(
             self.d.wait_task(self.d.post(self.d.at("kube", "/template"), volume=v))), "the killed client is forgotten", 60, 0.5)
@@ -95,14 +141,14 @@ rbd.RBD().trash_move(ctx, 'vm-100-disk-0', 0)
         self.assertEqual(self.trash(), ["vm-200-disk-0"])
 
     def test_an_interrupted_removal_among_many_entries(self):
-        v = self.volume()
+        self.volume()
         self.python("""
 ctx = io(sys.argv[1])
 for i in range(70):
     rbd.RBD().create(ctx, f'old{i}', 1 << 20)
     rbd.RBD().trash_move(ctx, f'old{i}', 86400)
 """, self.pool)
-        self.free_is_killed("rbd.free.in-trash", v)
+        self.interrupt_as_0_4(is_moved=True)
         self.assertIn("vm-100-disk-0", self.trash())
         self.activate_anew()
         wait_until(lambda: "vm-100-disk-0" not in self.trash(), "its space is given back", 60, 0.5)
@@ -111,12 +157,13 @@ for i in range(70):
     def test_a_removal_that_gives_no_space_back_says_so(self):
         v = self.volume()
         self.d.stop()
-        self.d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.free.in-trash=error:5"})
+        self.d = self.start_daemon(env={"STORAGED_FAULTS": "rbd.free.renamed=error:5"})
         self.d.settled("kube", "active")
         self.assertRegex(self.free_fails(v), "'vm-100-disk-0' is removed, but its space is not free yet")
         self.assertEqual(self.d.volids("kube"), [])
+        self.assertEqual([row["code"] for row in self.d.get(self.d.at("kube", "/health"))], ["REMOVAL_UNFINISHED"])
         self.activate_anew()
-        self.assertEqual(self.trash(), [])
+        self.assertEqual((self.images(), self.trash()), ([], []))
 
     def test_unfinished_removals_are_reported_and_repaired(self):
         self.python("""
@@ -140,7 +187,7 @@ for name, node in (('vm-201-disk-0', 'n1'), ('vm-202-disk-0', 'n2'), ('vm-203-di
         """An administrator rescues what an interrupted removal left, under another name, and his command is cut off as well."""
         v = self.volume()
         self.task("POST", "/snapshot", volume=v, snapname="s1")
-        self.free_is_killed("rbd.free.in-trash", v)
+        self.interrupt_as_0_4(is_moved=True)
         self.python("""
 import struct
 ctx = io(sys.argv[1])

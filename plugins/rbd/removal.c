@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Frees volumes with rbd_remove(), so that the site's trash policy holds. With rbd_move_to_trash_on_remove, that call
+ * only moves the image to the trash, with its name and its snapshots.
+ *
+ * Otherwise it deletes the objects one by one, which takes minutes for a large image, and the snapshots have to be
+ * removed before. So the image is first renamed to storaged-freed~NODE~ID~NAME: after an interruption the volume is
+ * either intact or gone, and the name shows which node has to finish. Starts wait for the storage's own worker, so that
+ * worker deletes only small images. The action `purge`, which follows each `free` in another worker, deletes the rest.
+ */
+#include "rbd/removal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common-ceph/ceph-fence.h"
+#include "rbd/header.h"
+
+#define FREED "storaged-freed~"
+#define CODE_UNFINISHED "REMOVAL_UNFINISHED"
+
+/* --- deleting */
+
+typedef struct Progress {
+        RbdStore *store;
+        int result;
+} Progress;
+
+static int on_progress(uint64_t done, uint64_t total, void *userdata)
+{
+        Progress *progress = userdata;
+        const struct storaged_host *host = progress->store->cluster.host;
+
+        ceph_watch_again(&progress->store->cluster.watch);
+        progress->result = host->progress(host->handle, done, total);
+        return progress->result;
+}
+
+static int remove_snapshots(RbdStore *s, const char *id, const char *name, STORAGED_ERR)
+{
+        AUTO(image_closep) rbd_image_t image = NULL;
+        AUTO(snap_list_deinit) SnapList snaps = { 0 };
+        int r = rbd_open_by_id(s->io, id, &image, NULL);
+
+        if (r < 0)
+                return image_fail(s, r, "open", name, err);
+        r = image_snapshots(s, image, name, &snaps, err);
+        for (int i = 0; r >= 0 && i < snaps.n; i++) {
+                ceph_watch_again(&s->cluster.watch);
+                r = image_remove_snapshot(s, image, name, snaps.items[i].name, err);
+        }
+        return r;
+}
+
+/* Two workers that delete one image would each take the other for its user. Returns the descriptor to close. */
+static int claim(const RbdStore *s, const char *id)
+{
+        const struct flock byte = { .l_type = F_WRLCK,
+                                    .l_start = (off_t) (strtoull(id, NULL, 16) % INT32_MAX),
+                                    .l_len = 1 };
+        AUTO(closep) int fd = -EBADF;
+        char path[512];
+
+        (void) snprintf(path, sizeof(path), "%s/rbd-removals.lock", s->cluster.host->run_dir);
+        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        return fd < 0 || fcntl(fd, F_OFD_SETLK, &byte) < 0 ? -errno : TAKE_FD(fd);
+}
+
+static int remove_image(RbdStore *s, const Removal *removal, Progress *progress)
+{
+        if (!removal->image)
+                return rbd_trash_remove_with_progress(s->io, removal->id, true, on_progress, progress);
+        return rbd_remove_with_progress(s->io, removal->image, on_progress, progress);
+}
+
+/*
+ * Snapshots are removed only after librbd has reported them as the obstacle. It does not do that for an image that the
+ * trash policy keeps, or that is just being restored.
+ */
+static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
+{
+        Progress progress = { .store = s };
+        int r = remove_image(s, removal, &progress);
+
+        if (r == -ENOTEMPTY) {
+                r = remove_snapshots(s, removal->id, removal->name, err);
+                if (r < 0)
+                        return r;
+                r = remove_image(s, removal, &progress);
+        }
+        if (r < 0 && progress.result < 0)
+                return error_set(err, progress.result, "storage '%s': cancelled while deleting the data of '%s'",
+                                 s->cluster.storage, removal->name);
+        return r < 0 && r != -ENOENT ? image_fail(s, r, "delete the data of", removal->name, err) : 0;
+}
+
+/* --- freeing a volume */
+
+/* 1 if rbd_remove() keeps images of this pool in the trash, else 0. librbd merges all sources of that option. */
+static int has_trash_policy(RbdStore *s)
+{
+        AUTO(freep) rbd_config_option_t *options = NULL;
+        bool is_set = false;
+        int n = 128, r;
+
+        do {
+                free(options);
+                options = calloc((size_t) n, sizeof(*options));
+                r = options ? rbd_config_pool_list(s->io, options, &n) : -ENOMEM;
+        } while (r == -ERANGE); /* n is now the required size */
+        if (r < 0)
+                return r;
+        for (int i = 0; i < n; i++)
+                if (str_eq(options[i].name, "rbd_move_to_trash_on_remove"))
+                        is_set = strcasecmp(options[i].value, "false") != 0 && !str_eq(options[i].value, "0");
+        rbd_config_pool_list_cleanup(options, n);
+        return is_set;
+}
+
+static int remove_into_trash(RbdStore *s, const char *name, STORAGED_ERR)
+{
+        const struct storaged_host *host = s->cluster.host;
+        int r = rbd_remove(s->io, name);
+
+        if (r < 0)
+                return image_fail(s, r, "free", name, err);
+        host->log(host->handle, STORAGED_LOG_INFO,
+                  "'%s' is kept in the trash of pool '%s', because rbd_move_to_trash_on_remove is set", name, s->pool);
+        return 0;
+}
+
+/* Removes the object by which librbd opens an image under this name, if it leads to the image with this id. */
+static int drop_name(RbdStore *s, const char *name, const char *id)
+{
+        AUTO(freep) char *object = NULL;
+        char known[IMAGE_ID_MAX];
+        int r = image_id(s, name, known);
+
+        if (r == -ENOENT || (r >= 0 && !str_eq(known, id)))
+                return 0;
+        if (r >= 0)
+                r = str_printf(&object, "rbd_id.%s", name);
+        return r < 0 ? r : rados_remove(s->io, object);
+}
+
+/* A rename adds the new name, changes the pool's directory, and drops the old name. It may have been interrupted. */
+static int rename_for_removal(RbdStore *s, const Removal *removal, STORAGED_ERR)
+{
+        int r = drop_name(s, removal->image, removal->id);
+
+        if (r >= 0)
+                r = rbd_rename(s->io, removal->name, removal->image);
+        return r < 0 ? image_fail(s, r, "free", removal->name, err) : 0;
+}
+
+static int check_free(RbdStore *s, const char *name, char id[static IMAGE_ID_MAX], STORAGED_ERR)
+{
+        AUTO(image_closep) rbd_image_t image = NULL;
+        int r = image_open(s, name, NULL, IMAGE_READ, &image, err);
+
+        if (r >= 0)
+                r = image_check_unused(s, image, name, "free", err);
+        if (r >= 0)
+                r = image_check_childless(s, image, name, "free", err);
+        if (r >= 0)
+                r = image_check_groupless(s, image, name, "free", err);
+        if (r < 0)
+                return r;
+        r = rbd_get_id(image, id, IMAGE_ID_MAX);
+        return r < 0 ? image_fail(s, r, "open", name, err) : 0;
+}
+
+static int fail_after_rename(const char *name, const struct storaged_error *why, STORAGED_ERR)
+{
+        return error_set(err, why->code,
+                         "volume '%s' is removed, but its space is not free yet; `pvesm repair` tries again: %.400s",
+                         name, why->text);
+}
+
+int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(closep) int claimed = -EBADF;
+        AUTO(freep) char *image = NULL;
+        char id[IMAGE_ID_MAX] = "";
+        Removal removal = { .name = name, .id = id, .node = s->cluster.host->node };
+        int r = check_free(s, name, id, err);
+
+        if (r < 0)
+                return r;
+        r = has_trash_policy(s);
+        if (r < 0)
+                return image_fail(s, r, "free", name, err);
+        if (r > 0)
+                return remove_into_trash(s, name, err);
+
+        if (str_printf(&image, FREED "%s~%s~%s", removal.node, id, name) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        removal.image = image;
+        claimed = claim(s, id);
+        r = store_fault(s, "rbd.free.checked", err);
+        if (r >= 0)
+                r = rename_for_removal(s, &removal, err);
+        if (r < 0)
+                return r;
+        r = store_fault(s, "rbd.free.renamed", &why);
+        if (r >= 0 && !image_is_large(s, id))
+                r = delete_data(s, &removal, &why);
+        return r < 0 ? fail_after_rename(name, &why, err) : 0;
+}
+
+int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        int r;
+
+        STORE_WATCH(s, "free '%s'", vol->name);
+        r = store_open_patiently(s, err);
+        return r < 0 ? r : removal_begin(s, vol->name, err);
+}
+
+/* --- interrupted removals */
+
+/* 0, REMOVAL_E_UNDONE or REMOVAL_E_LEFT. */
+static int finish_removal(RbdStore *s, const Removal *removal, bool only_small, STORAGED_ERR)
+{
+        AUTO(closep) int claimed = claim(s, removal->id);
+        int r;
+
+        if (claimed == -EAGAIN)
+                return REMOVAL_E_LEFT;
+        if (removal->image) {
+                r = drop_name(s, removal->name, removal->id);
+                if (r < 0)
+                        return image_fail(s, r, "free", removal->name, err);
+        } else {
+                r = trash_settle_move(s, removal, err);
+                if (r != 0)
+                        return r;
+        }
+        if (only_small && image_is_large(s, removal->id))
+                return REMOVAL_E_LEFT;
+        return delete_data(s, removal, err);
+}
+
+typedef struct Report {
+        storaged_finding_fn fn;
+        void *userdata;
+        struct storaged_error *err;
+        const char *freed; /* for `purge`: the image whose removal it follows */
+} Report;
+
+typedef int (*RemovalFn)(RbdStore *s, const Removal *removal, const Report *to);
+
+static int visit(RbdStore *s, const Removal *removal, bool of_any_node, RemovalFn fn, const Report *to)
+{
+        if (!of_any_node && !str_eq(removal->node, s->cluster.host->node))
+                return 0;
+        ceph_watch_again(&s->cluster.watch);
+        return fn(s, removal, to);
+}
+
+/* librbd also lists an image whose rbd_remove() was interrupted, and continues when it is called again. */
+static int each_renamed(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
+{
+        AUTO(freep) rbd_image_spec_t *images = NULL;
+        size_t n = 0;
+        int r = image_list_all(s->io, &images, &n);
+
+        if (r < 0)
+                return ceph_fail(&s->cluster, r, to->err, "list the images of pool '%s'", s->pool);
+        for (size_t i = 0; r == 0 && i < n; i++) {
+                char node[REMOVAL_NODE_MAX], id[64];
+                int length = 0;
+
+                /* With the id in the name, a copy that somebody has made of the image does not count. */
+                if (sscanf(images[i].name, FREED "%255[^~]~%63[^~]~%n", node, id, &length) != 2 || length == 0 ||
+                    !str_eq(id, images[i].id))
+                        continue;
+                r = visit(s, &(Removal) { images[i].name + length, id, node, images[i].name }, of_any_node, fn, to);
+        }
+        rbd_image_spec_list_cleanup(images, n);
+        return r;
+}
+
+static int each_in_trash(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
+{
+        AUTO(freep) rbd_trash_image_info_t *entries = NULL;
+        size_t n = 0;
+        int r = image_list_trash(s->io, &entries, &n);
+
+        if (r < 0)
+                return ceph_fail(&s->cluster, r, to->err, "list the trash of pool '%s'", s->pool);
+        for (size_t i = 0; r == 0 && i < n; i++) {
+                char node[REMOVAL_NODE_MAX];
+
+                if (trash_find_remover(s, &entries[i], node))
+                        r = visit(s, &(Removal) { entries[i].name, entries[i].id, node }, of_any_node, fn, to);
+        }
+        rbd_trash_list_cleanup(entries, n);
+        return r;
+}
+
+/* Calls `fn` for each removal that this node, or any node, has not finished, until it returns other than 0. */
+static int each_removal(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
+{
+        int r = each_in_trash(s, of_any_node, fn, to);
+
+        return r != 0 ? r : each_renamed(s, of_any_node, fn, to);
+}
+
+/* A failure must not keep the storage inactive; the health check reports what is left. */
+static int clean_one(RbdStore *s, const Removal *removal, const Report *to)
+{
+        const struct storaged_host *host = s->cluster.host;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = finish_removal(s, removal, !to->freed, &why);
+
+        if (str_eq(to->freed, removal->name) || r == -ECANCELED)
+                return r < 0 ? fail_after_rename(removal->name, &why, to->err) : 0;
+        if (r < 0)
+                host->log(host->handle, STORAGED_LOG_WARNING, "%s", why.text);
+        else if (r == REMOVAL_E_UNDONE)
+                host->log(host->handle, STORAGED_LOG_WARNING,
+                          "the removal of '%s' was interrupted before it lost any data: keeping the volume",
+                          removal->name);
+        else if (r == 0)
+                host->log(host->handle, STORAGED_LOG_INFO, "finished the interrupted removal of '%s'", removal->name);
+        return 0;
+}
+
+int removal_clean(RbdStore *s, STORAGED_ERR)
+{
+        return each_removal(s, false, clean_one, &(Report) { .err = err });
+}
+
+int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR)
+{
+        const Report to = { .err = err, .freed = basename(storaged_config_get(args, "volume")) };
+
+        CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "delete the data of '%s'", to.freed);
+        ceph_cluster_set_streaming(&s->cluster);
+        return store_open(s, err) ?: each_removal(s, false, clean_one, &to);
+}
+
+/* --- health and repair */
+
+static int report_one(RbdStore *s, const Removal *removal, const Report *to)
+{
+        char summary[768], action[512];
+        const struct storaged_finding f = { .size = sizeof(f),
+                                            .code = CODE_UNFINISHED,
+                                            .severity = "warning",
+                                            .summary = summary,
+                                            .action = action,
+                                            .is_repairable = str_eq(removal->node, s->cluster.host->node) };
+
+        (void) snprintf(summary, sizeof(summary),
+                        "node %s has not finished removing '%s': its image (id %s) still uses space in pool '%s'",
+                        removal->node, removal->name, removal->id, s->pool);
+        (void) snprintf(action, sizeof(action), "unless that task is still running, run `pvesm repair %s` on node %s",
+                        s->cluster.storage, removal->node);
+        return to->fn(to->userdata, &f);
+}
+
+int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        int r;
+
+        STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
+        s->cluster.is_stale = true; /* a connection keeps its caps, but a guest that starts gets the present ones */
+        r = store_open(s, err);
+        if (r >= 0)
+                r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        if (r == 0)
+                r = store_report_read_only(s, s->pool, fn, userdata);
+        if (r == 0 && s->data_pool)
+                r = store_report_read_only(s, s->data_pool, fn, userdata);
+        if (r == 0)
+                r = ceph_fence_report(&s->cluster, fn, userdata);
+        if (r == 0)
+                r = receive_report(s, fn, userdata, err);
+        return r != 0 ? r : each_removal(s, true, report_one, &(Report) { fn, userdata, err });
+}
+
+static int repair_one(RbdStore *s, const Removal *removal, const Report *to)
+{
+        char summary[512];
+        const struct storaged_finding f = {
+                .size = sizeof(f), .code = CODE_UNFINISHED, .severity = "info", .summary = summary
+        };
+        int r = finish_removal(s, removal, false, to->err);
+
+        if (r < 0 || r == REMOVAL_E_LEFT)
+                return r < 0 ? r : 0;
+        (void) snprintf(summary, sizeof(summary), "%s the interrupted removal of '%s'", r > 0 ? "undid" : "finished",
+                        removal->name);
+        return to->fn(to->userdata, &f);
+}
+
+int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
+{
+        RbdStore *s = self;
+        int r;
+
+        STORE_WATCH(s, "finish removals in pool '%s'", s->pool);
+        if (strcmp(code, CODE_UNFINISHED) != 0)
+                return error_set_param(
+                        err, -EOPNOTSUPP, "code",
+                        "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`", code);
+        r = store_open(s, err);
+        return r < 0 ? r : each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
+}

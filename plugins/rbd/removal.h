@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* An image that storaged has begun to remove. Shared by removal.c and trash.c. */
+#include "rbd/store.h"
+
+#define REMOVAL_NODE_MAX 256
+
+/* The texts are borrowed. */
+typedef struct Removal {
+        const char *name; /* that it had as a volume */
+        const char *id;
+        const char *node;  /* that has begun the removal */
+        const char *image; /* its present name; NULL: release 0.4.0 or earlier has moved it to the trash */
+} Removal;
+
+enum {
+        REMOVAL_E_UNDONE = 1, /* the image had not lost its name yet, and stays a volume */
+        REMOVAL_E_LEFT,       /* to another worker that has begun, or to the action `purge` */
+};
+
+/* trash.c */
+
+/* Whether a removal by storaged has put the image into the trash; `ret_node` gets the node that did. */
+bool trash_find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char ret_node[static REMOVAL_NODE_MAX]);
+/* Completes or undoes an interrupted move to the trash. 0: the image is in the trash; or REMOVAL_E_UNDONE. */
+int trash_settle_move(RbdStore *s, const Removal *removal, STORAGED_ERR);
