@@ -1158,6 +1158,52 @@ class Libvirt(LibvirtCase):
         self.n1.virsh("start", "web")
         self.assertIn("restored", self.n1.virsh("domstate", "web", "--reason").out)
 
+    def wait_followed(self):
+        """HA takes the guest's present process over, and does not replace it."""
+        pid = self.n1.pid_of("web")
+        self.wait(lambda: "state started" in self.ha("config").out and self.record("web").get("state") == "started", "HA follows")
+        self.wait_reported()
+        self.assertEqual(self.n1.pid_of("web"), pid)
+
+    def test_ha_follows_a_start_on_the_guests_own_node(self):
+        self.guests["web"] = self.disk
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded") and self.stored("nodes/n1").get("standby"), "n1 has disarmed its watchdog")
+
+        with self.subTest("a paused start requests nothing, also across a restart of storaged"):
+            self.n1.virsh("start", "web", "--paused")
+            self.assertFalse(self.stored("nodes/n1").get("standby"))
+            self.assertIn("vm:web", Path(self.n1.root, "run/storaged-guard/state.json").read_text())
+            self.n1.d.stop()
+            self.n1.start()
+            self.n1.virsh("desc", "web", "--config", "edited")
+            self.wait(lambda: "edited" in Path(self.n1.pve, "priv/storaged/ha/guests/vm%3Aweb.xml").read_text(), "the agent has looked")
+            self.assertIn("state stopped", self.ha("config").out)
+            self.n1.virsh("resume", "web")
+            self.wait_followed()
+
+        with self.subTest("a start at any moment after a destroy"):
+            for has_come in (lambda: True, lambda: "state stopped" in self.ha("config").out, lambda: self.record("web").get("state") == "stopped"):
+                self.n1.virsh("destroy", "web")
+                self.wait(has_come, "that moment")
+                self.n1.virsh("start", "web")
+                self.wait_followed()
+            self.assertEqual(self.results(self.n1, "hastart"), [])
+
+        with self.subTest("a later request still stops it"):
+            self.ha("crm-command", "stop", "vm:web", "0")
+            self.wait_stopped()
+
+        with self.subTest("after the loss of its node, HA has to check its disks first"):
+            self.n1.virsh("start", "web")
+            self.wait_followed()
+            self.n1.lose_power()
+            self.wait(lambda: self.n2.online() == ["n2", "n3"] and self.n2.is_writable(), "n1 is lost")
+            self.ha("set", "vm:web", "--state", "stopped")
+            self.wait(lambda: self.n2.has("web") or self.n3.has("web"), "another node has it")
+            owner = self.n2 if self.n2.has("web") else self.n3
+            self.cli_refused(owner.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
+
     def test_what_users_do_with_virsh(self):
         local = Path(self.tmp, "local.raw")
         local.write_bytes(bytes(1 << 20))
@@ -1184,7 +1230,6 @@ class Libvirt(LibvirtCase):
         self.wait_stopped()
         self.assertIn("state stopped", self.ha("config").out)
         self.assertEqual(self.holders(), [])
-        self.cli_refused(self.n1.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
 
         self.n2.d.stop()  # or it would remove the definition first
         self.define(self.n2, "web", self.disk)

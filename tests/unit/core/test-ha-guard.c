@@ -91,7 +91,11 @@ static void the_gate_admits_only_the_owner_and_the_target(void **state)
         r.owner = 0;
         for (r.state = HA_STATE_STOPPED; r.state < HA_STATE_MAX; r.state++) {
                 assert_int_equal(ha_gate_admits(&r, &n, 0, HA_ENTRY_START), r.state == HA_STATE_STARTED);
-                for (int entry = HA_ENTRY_START; entry <= HA_ENTRY_RESUME; entry++)
+                assert_int_equal(ha_gate_admits(&r, &n, 0, HA_ENTRY_MANUAL),
+                                 r.state != HA_STATE_MIGRATE && r.state != HA_STATE_RELOCATE &&
+                                         r.state != HA_STATE_FENCE && r.state != HA_STATE_RECOVERY &&
+                                         r.state != HA_STATE_IGNORED);
+                for (int entry = HA_ENTRY_START; entry <= HA_ENTRY_MANUAL; entry++)
                         assert_false(ha_gate_admits(&r, &n, 1, entry));
         }
         r.target = 1;

@@ -238,6 +238,7 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned 
         if (r->retry_usec > now_usec())
                 return MAX(r->retry_usec - now_usec(), 1);
         local = describe(r);
+        r->is_stale |= manual_start_was_resumed(r);
         if (a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating) {
                 resident_begin(r, HA_STEP_STOP);
         } else if (r->is_stale || r->is_starting) {

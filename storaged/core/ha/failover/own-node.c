@@ -211,6 +211,10 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
 
                 if (ha_needs_watchdog(&s->records[i], s->self, &local))
                         return true;
+                /* A manual start waits at the gate until the watchdog is armed. */
+                if (r && r->n_at_gate > 0 && resident_is_domain(r) && !resident_has_namesake(r) && r->is_owner &&
+                    r->is_managed)
+                        return true;
         }
         return ha_has_older_node(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What libvirt, systemd and their users ask of the agent. */
 #include "base/macro.h"
+#include "cluster/membership.h"
 #include "core/guest/portable.h"
 #include "core/ha/failover/admin.h"
 #include "core/ha/failover/agent.h"
@@ -10,6 +11,8 @@
 #include "core/migration/migration.h"
 
 #define SERVICE ".service"
+#define AGENT_WAIT_USEC (5 * USEC_PER_SEC)
+#define POLL_USEC (100 * USEC_PER_MSEC)
 
 /* By the name that job_ha_gate() takes. Borrowed, or NULL. */
 static Resident *find(const Core *c, const char *name)
@@ -32,6 +35,8 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         if (!r)
                 return job_ha_gate(j, name, entry, err);
         r->n_at_gate++;
+        if (entry == HA_ENTRY_MANUAL && c->ha_agent->is_on_standby) /* the agent has to arm the watchdog */
+                duty_want(c, &ha_agent_duty, 0);
         n = job_ha_gate(j, name, entry, err);
         r->n_at_gate--;
         if (n < 0) /* the agent has just passed the gate itself */
@@ -42,22 +47,47 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
-        if (n >= 0 && entry == HA_ENTRY_START && r->is_managed && resident_is_domain(r) && !resident_has_namesake(r) &&
-            (r->is_held_back || r->record.lost_s > r->checked_lost_s))
+        if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && resident_is_domain(r) &&
+            !resident_has_namesake(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s))
                 return error_set(err, -EPERM,
                                  "%s is an HA resource, and its disks may be outdated: see ha-manager status",
                                  r->guest.id);
+        if (n >= 0 && entry == HA_ENTRY_MANUAL && r->is_managed)
+                manual_start_note(r);
         return n;
+}
+
+static enum ha_entry choose_entry(Core *c, const char *name)
+{
+        const Resident *r = find(c, name);
+
+        if (migration_get_role(c, name) == MIGRATION_TARGET)
+                return HA_ENTRY_INCOMING;
+        return r && r->is_busy && r->step == HA_STEP_START ? HA_ENTRY_START : HA_ENTRY_MANUAL;
+}
+
+/* Right after storaged's start, the agent does not know its guests yet, and could not follow a manual start. */
+static int await_agent(Job *j, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        while (r >= 0 && now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
+               !(c->ha_agent && c->ha_agent->has_answers))
+                r = job_sleep(j, POLL_USEC, err);
+        return r;
 }
 
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        bool is_incoming = migration_get_role(c, name) == MIGRATION_TARGET;
-        int r;
+        int r = await_agent(j, err);
 
+        if (r < 0)
+                return r;
         /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
-        r = admit(j, name, is_incoming ? HA_ENTRY_INCOMING : HA_ENTRY_START, err);
+        r = admit(j, name, choose_entry(c, name), err);
         if (r >= 0 || r == -EPERM)
                 return r;
         /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */

@@ -458,7 +458,13 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
         if (n < 0 && (!is_optional || n == -ECANCELED))
                 return n;
         n = find(j, r, false, &(HaSighting) { 0 }, err);
-        return n < 0 ? n : r->pid > 0 ? answer(r, HA_OUTCOME_RUNNING, NULL) : answer_stopped(j, r);
+        if (n < 0)
+                return n;
+        if (r->pid == 0 || (r->record.state == HA_STATE_STOPPED && manual_start_is_pending(r)))
+                return answer_stopped(j, r);
+        if (r->record.state == HA_STATE_REQUEST_STOP) /* it was started meanwhile, so stop() has to answer */
+                return 0;
+        return answer(r, HA_OUTCOME_RUNNING, NULL);
 }
 
 /* The leases alone would miss it: one follows a pivot even if the definition can't. */
@@ -609,11 +615,15 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n;
 
+        /* The manager then asks for a report, and learns that the guest runs again. */
+        if (job_manual_start_is_newer_than_stop(j, r))
+                return answer(r, HA_OUTCOME_STOPPED, NULL);
         if (r->reach != HA_REACH_OK) /* it could not shut down */
                 timeout_s = 0;
         else if (r->record.state == HA_STATE_RELOCATE &&
                  ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0))
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
+        r->manual_start = MANUAL_START_NONE;
         n = end_copy(j, r, timeout_s, err);
         if (r->core->ha_agent->is_stopping && r->is_owner)
                 (void) hand_over(j, r, &why);
@@ -622,6 +632,8 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
                 return MIN(n, 0);
         if (r->pid == 0)
                 return answer_stopped(j, r);
+        if (job_manual_start_is_newer_than_stop(j, r))
+                return answer(r, HA_OUTCOME_STOPPED, NULL);
         (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
@@ -727,7 +739,7 @@ static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t starte
 
         if (n < 0 || r->core->ha_agent->is_stopping)
                 return n;
-        if (is_current && seen->is_destroyed && r->record.state == HA_STATE_STARTED) {
+        if (seen->is_destroyed && ((is_current && r->record.state == HA_STATE_STARTED) || manual_start_is_wanted(r))) {
                 log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);
                 n = request_stopped(j, r->guest.id, err);
         }
@@ -769,6 +781,15 @@ static void catch_up(Job *j, Resident *r)
         r->sync_retry_usec = now_usec() + RETRY_USEC;
 }
 
+/* The guest has a process, although it was reported as stopped. */
+static void take_unknown_start(Resident *r)
+{
+        if (!r->is_known && r->record.is_guarded && resident_is_domain(r))
+                r->manual_start = MANUAL_START_ADMITTED; /* an earlier storaged has admitted it, or this one early */
+        else if (r->record.state == HA_STATE_STOPPED)
+                r->answered = 0; /* its start had passed the gate before it became a resource */
+}
+
 static int look(Job *j, Resident *r, struct storaged_error *err)
 {
         bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
@@ -778,11 +799,10 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
 
         r->is_stale = r->is_admitted = false;
         n = find(j, r, is_thorough, &seen, err);
-        if (n >= 0 && r->pid == 0 && !r->is_starting && r->outcome == HA_OUTCOME_RUNNING)
+        if (n >= 0 && r->pid == 0 && !r->is_starting && (r->outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
                 n = take_end(j, r, &seen, started_usec, err);
-        /* Its start had passed the gate before it became a resource. */
-        if (n >= 0 && r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && r->record.state == HA_STATE_STOPPED)
-                r->answered = 0;
+        if (n >= 0 && r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
+                take_unknown_start(r);
         if (n >= 0)
                 n = check_leases(j, r, err);
         if (n < 0) {
@@ -794,7 +814,8 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
                 (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
         if (resident_needs_sync(r))
                 catch_up(j, r);
-        return job_check_stop(j, err);
+        n = job_check_stop(j, err);
+        return n < 0 ? n : job_manual_start_follow(j, r, err);
 }
 
 /* --- the job */

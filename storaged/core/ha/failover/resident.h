@@ -6,6 +6,14 @@
 #include "core/ha/rules/agent.h"
 #include "core/ha/store/identity.h"
 
+/* How far HA has followed a start that it has not ordered; see manual-start.c. */
+enum manual_start {
+        MANUAL_START_NONE,
+        MANUAL_START_ADMITTED, /* it has passed the gate */
+        MANUAL_START_PAUSED,   /* the guest has a process, but has not run yet */
+        MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
+};
+
 typedef struct Resident {
         Core *core;
         LIST_ENTRY(Resident) entry;
@@ -27,6 +35,7 @@ typedef struct Resident {
         bool is_stale;      /* it has to be looked for again */
         unsigned n_at_gate; /* requests that are at the gate now */
         bool is_admitted;   /* it has passed the gate since */
+        enum manual_start manual_start;
         bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
         HaUuid uuid;               /* of the domain with its name */
         enum ha_identity identity; /* a namesake counts as neither defined nor running */
@@ -113,3 +122,18 @@ bool resident_needs_sync(const Resident *r);
 /* Whether it runs here, and may have changed its disks since the last copy. */
 bool resident_is_unpublished(const Resident *r);
 bool resident_has_new_firmware(const Resident *r);
+
+/* --- manual-start.c: a domain that somebody else than HA starts here, by `virsh start`, a revert or a backup */
+
+/* The gate has admitted a start that is not the agent's own. */
+void manual_start_note(Resident *r);
+/* Whether a guest that was started paused has been resumed since, so that the agent has to look at it again. */
+bool manual_start_was_resumed(const Resident *r);
+/* Whether the guest has a process that HA has not taken over yet. It is then still reported as stopped. */
+bool manual_start_is_pending(const Resident *r);
+/* Whether HA has followed such a start and keeps the guest here, even if the manager has not taken note of it yet. */
+bool manual_start_is_wanted(const Resident *r);
+/* After each look at the guest: requests the state `started` once it runs. */
+int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err);
+/* Whether the order to stop the guest was meant for its previous process. */
+bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r);

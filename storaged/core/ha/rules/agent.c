@@ -77,6 +77,13 @@ bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local)
         return r->owner == self && (!r->is_guarded || r->state == HA_STATE_STARTED);
 }
 
+/* Whether the guest neither changes its node nor waits for a proof. */
+static bool stays_on_owner(const HaRecord *r)
+{
+        return r->state == HA_STATE_STOPPED || r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP ||
+               r->state == HA_STATE_FREEZE || r->state == HA_STATE_ERROR;
+}
+
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry)
 {
         if (n->state == HA_NODE_DOWN || n->state == HA_NODE_LEFT)
@@ -89,6 +96,8 @@ bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_
                 return r->target == self && (r->state == HA_STATE_MIGRATE || r->state == HA_STATE_FENCE);
         if (entry == HA_ENTRY_RESUME)
                 return r->owner == self && r->state != HA_STATE_FENCE && r->state != HA_STATE_RECOVERY;
+        if (entry == HA_ENTRY_MANUAL)
+                return r->owner == self && stays_on_owner(r);
         return r->owner == self && r->state == HA_STATE_STARTED && !r->is_queued && r->boots == n->boots;
 }
 

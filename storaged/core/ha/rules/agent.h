@@ -68,6 +68,7 @@ enum ha_entry {
         HA_ENTRY_START,
         HA_ENTRY_INCOMING, /* also its resumption, which needs the source's word that its own copy is gone */
         HA_ENTRY_RESUME,   /* after an I/O error */
+        HA_ENTRY_MANUAL,   /* a start of a domain that HA has not ordered; it passes whatever state is requested */
 };
 
 /* Whether the records let the guest run on node `self`. Unless it is released, ha_guard_consents() must, too. */

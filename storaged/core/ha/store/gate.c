@@ -3,7 +3,9 @@
 #include "core/ha/store/gate.h"
 
 #include "cluster/membership.h"
+#include "core/ha/store/report.h"
 #include "core/ha/store/store.h"
+#include "core/job/record.h"
 #include "core/nodes/guard-client.h"
 
 #define ARM_WAIT_USEC (15 * USEC_PER_SEC)
@@ -11,7 +13,7 @@
 
 enum { GATE_E_UNARMED = 1 };
 
-static int refuse(const HaStore *s, int resource, struct storaged_error *err)
+static int refuse(const HaStore *s, int resource, enum ha_entry entry, struct storaged_error *err)
 {
         const char *id = s->policy.resources[resource].section->id, *node = s->policy.nodes[s->self];
         const HaNodeRecord *n = &s->nodes[s->self];
@@ -26,6 +28,9 @@ static int refuse(const HaStore *s, int resource, struct storaged_error *err)
                 return error_set(err, -EPERM,
                                  "%s is an HA resource of node '%s': move it with ha-manager migrate %s %s", id,
                                  r->owner == HA_NONE ? "?" : s->policy.nodes[r->owner], id, node);
+        if (entry == HA_ENTRY_MANUAL)
+                return error_set(err, -EPERM, "%s is an HA resource in the state %s: try again when that has ended", id,
+                                 ha_state_names[r->state]);
         return error_set(err, -EPERM, "%s is an HA resource in the state %s: use ha-manager set %s --state started", id,
                          ha_state_names[r->state], id);
 }
@@ -36,6 +41,32 @@ static bool awaits_watchdog(const HaStore *s, int resource, enum ha_entry entry)
 
         armed.is_on_standby = false;
         return ha_gate_admits(&s->records[resource], &armed, s->self, entry);
+}
+
+/*
+ * 1 if this node's definition of the guest may name outdated images, else 0. Only a start by HA brings the definition
+ * up to date and looks for newer images, because libvirt can't be asked from its hook.
+ */
+static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO(freep) char *published = NULL, *seen_here = NULL;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!record->is_guarded) /* the local definition is the only one */
+                return 0;
+        if (record->lost_s > 0)
+                return 1;
+        r = job_ha_profile_read(j, id, &profile, err);
+        if (r < 0)
+                return r;
+        if (profile.last.has_ended_unseen && !str_eq(profile.last.node, c->node))
+                return 1;
+        r = job_ha_definition_read(j, id, &published, err);
+        if (r >= 0)
+                r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &seen_here, err);
+        return r < 0 ? r : published && !str_eq(published, seen_here);
 }
 
 /* GATE_E_UNARMED, or what job_ha_gate() returns. */
@@ -52,8 +83,15 @@ static int ask(Job *j, const char *name, enum ha_entry entry, struct storaged_er
         if (r < 0)
                 return r;
         record = &s.records[i];
+        if (entry == HA_ENTRY_MANUAL && record->owner == s.self && !record->is_released) {
+                r = may_be_outdated(j, s.policy.resources[i].section->id, record, err);
+                if (r < 0)
+                        return r;
+                if (r > 0) /* it passes only where HA is starting it anyway */
+                        entry = HA_ENTRY_START;
+        }
         if (!ha_gate_admits(record, &s.nodes[s.self], s.self, entry))
-                return awaits_watchdog(&s, i, entry) ? GATE_E_UNARMED : refuse(&s, i, err);
+                return awaits_watchdog(&s, i, entry) ? GATE_E_UNARMED : refuse(&s, i, entry, err);
         if (record->state == HA_STATE_NEW || record->is_released)
                 return 0;
         r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
