@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/guest/guest.h"
+#include "core/guest/namesake.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/preflight.h"
 #include "core/storage/sharing.h"
@@ -335,6 +336,9 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         c->source = c->guest ? c->guest->node : NULL;
         if (!c->source)
                 return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
+        r = namesake_check(&guests, c->guest, c->name, err);
+        if (r < 0)
+                return r;
         if (count_running(&guests, c->name) > 1)
                 return error_set_param(err, -EINVAL, "guest",
                                        "several running guests are named '%s': see 'pvesm guest list'", c->name);

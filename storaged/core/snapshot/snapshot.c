@@ -6,6 +6,7 @@
 #include "core/guest/domain.h"
 #include "core/guest/guest.h"
 #include "core/guest/inventory.h"
+#include "core/guest/namesake.h"
 #include "core/volume/removal.h"
 #include "host/guest-process.h"
 #include "wire/traits.h"
@@ -485,12 +486,9 @@ static int run_locate(Job *j, void *data, json_object **ret, struct storaged_err
                                  "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
                                  "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
                                  c->guest);
-        INVENTORY_EACH (other, &c->inventory)
-                if (guest_has_name(other, c->guest) && other->is_running == g->is_running &&
-                    !str_eq(other->node, g->node))
-                        return error_set(err, -ENOTUNIQ,
-                                         "nodes %s and %s both have a guest '%s': choose one with --node", g->node,
-                                         other->node, c->guest);
+        r = namesake_check(&c->inventory, g, c->guest, err);
+        if (r < 0)
+                return r;
         *ret = TEXTS("node", g->node);
         return *ret ? 0 : error_oom(err);
 }

@@ -8,6 +8,7 @@
 
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
+#include "core/guest/namesake.h"
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
@@ -96,6 +97,24 @@ static void an_id_goes_before_a_name_and_a_running_guest_before_others(void **st
         assert_null(inventory_find_named(&v, "10"));
 }
 
+static void a_name_of_two_guests_is_refused_whether_they_run_or_not(void **state)
+{
+        Guest guests[] = { { .id = "web", .name = "web", .node = "n1", .uuid = "a" },
+                           { .id = "web", .name = "web", .node = "n2", .uuid = "b" } };
+        const Inventory v = { .guests = { guests, 2, 2 } };
+
+        (void) state;
+        for (unsigned running = 0; running < 4; running++) {
+                guests[0].is_running = running & 1;
+                guests[1].is_running = running & 2;
+                assert_int_equal(namesake_check(&v, inventory_find_named(&v, "web"), "web", &err), -ENOTUNIQ);
+                assert_true(strstr(err.text, "n1") && strstr(err.text, "n2"));
+        }
+        assert_int_equal(namesake_check(&v, &guests[1], "b", &err), 0);
+        guests[0] = (Guest) { .id = "web", .name = "web", .node = "n1", .uuid = "b" }; /* an old definition */
+        assert_int_equal(namesake_check(&v, &guests[1], "web", &err), 0);
+}
+
 static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resumed)
 {
         AUTO(problems_deinit) Problems list = { c };
@@ -138,6 +157,7 @@ int main(void)
                 cmocka_unit_test(a_full_storage_stops_only_a_disk_that_lacked_space),
                 cmocka_unit_test(a_disk_migrates_only_with_a_lease_to_hand_over),
                 cmocka_unit_test(an_id_goes_before_a_name_and_a_running_guest_before_others),
+                cmocka_unit_test(a_name_of_two_guests_is_refused_whether_they_run_or_not),
         };
 
         return cmocka_run_group_tests_name("resume", tests, NULL, NULL);
