@@ -355,6 +355,11 @@ static const ParamSpec activate_params[] = {
           .arg = "pid",
           .description =
                   "Process on this node that is about to use the volume; the lease is not reclaimed while it runs." },
+        { .name = "guest",
+          .type = PARAM_INTEGER,
+          .min = 1,
+          .max = 999999999,
+          .description = "The guest of Proxmox VE that is about to start on the volume, or to have it plugged in." },
         SYNC_PARAM,
         { 0 },
 };
