@@ -46,7 +46,7 @@ static const Param pool_create_params[] = {
           .hint = "k=N,m=N[,failure-domain=TYPE]",
           .text = "Keep the data in an erasure coded pool, NAME-data." },
         { .name = "add_storages", .type = PARAM_BOOLEAN, .text = "Also define a storage with the name of the pool." },
-        { .name = "add-storage", .text = "Also define a storage with this id and its own Ceph user." },
+        { .name = "add-storage", .text = "Also define a storage with this id." },
         { .name = "content", .type = PARAM_LIST, .complete = "images rootdir", .text = "What that storage can hold." },
         { .name = "client", .text = "Also create this Ceph user for the pool." },
         P_NODE_END,

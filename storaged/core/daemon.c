@@ -13,6 +13,7 @@
 
 #include "access/access.h"
 #include "cluster/file-cache.h"
+#include "core/ceph/keyrings.h"
 #include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "base/clock.h"
@@ -154,6 +155,7 @@ static const Duty *const duties[] = {
         &vg_writers_duty,       /* core/san/vg-writers.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
+        &ceph_keyrings_duty,    /* core/ceph/keyrings.c */
         &ceph_login_duty,       /* core/guest/ceph-login.c */
         &running_records_duty,  /* core/nodes/running.c */
         &configs_duty,          /* core/guest/configs.c */

@@ -317,7 +317,7 @@ static const ParamSpec create_params[] = {
         { .name = "add_storages",
           .type = PARAM_BOOLEAN,
           .description = "Also add a storage with the name of the pool." },
-        TEXT("add-storage", NULL, "Also add a storage with this id and its own Ceph user."),
+        TEXT("add-storage", NULL, "Also add a storage with this id."),
         { .name = "content", .flags = PARAM_LIST, .description = "What that storage may hold." },
         TEXT("client", "client", "Also create this Ceph user for the pool."),
         { 0 },

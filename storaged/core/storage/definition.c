@@ -18,6 +18,7 @@
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
+#include "core/config/pve-ceph.h"
 #include "core/config/secret.h"
 #include "core/job/duty.h"
 #include "core/config/traits.h"
@@ -316,6 +317,19 @@ static int remove_secrets(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
+/* On Proxmox VE's own Ceph cluster, guests find the storage's key only if it is in two files. */
+static int provide_keyrings(Core *c, void *data, struct storaged_error *err)
+{
+        const Edit *e = data;
+        const bool has_new_key = e->kind == EDIT_ADD || pairs_get(&e->secrets, "keyring");
+        PveCephLogin login;
+
+        if (!pve_ceph_get_login(config_find(e->after, e->id), &login))
+                return 0;
+        return pve_ceph_provide_keyrings(&c->paths, &login, has_new_key ? PVE_CEPH_RENEW : PVE_CEPH_COMPLETE, &e->fence,
+                                         err);
+}
+
 /* Only under the lock: if it was lost, the secrets may be those of another change. */
 static int with_secrets(Job *j, Edit *e, int (*run)(Core *c, void *data, struct storaged_error *err),
                         struct storaged_error *err)
@@ -557,11 +571,15 @@ static void finish(Job *j, Edit *e)
 {
         static const char *const words[] = { "added", "changed", "removed" };
         struct storaged_error why = STORAGED_ERROR_INIT;
+        PveCephLogin login;
 
         if (e->kind == EDIT_REMOVE) {
                 forget_group(j, e, e->core->config);
                 (void) with_secrets(j, e, remove_secrets, &why);
         }
+        if (pve_ceph_get_login(config_find(e->after, e->id), &login) && pve_ceph_exists(&e->core->paths) &&
+            with_secrets(j, e, provide_keyrings, &why) < 0)
+                (void) strlist_adds(&e->defining.warnings, why.text);
         job_note_revision(j, e->id, e->kind == EDIT_REMOVE ? NULL : config_find(e->after, e->id), e->user);
         log_info("storage '%s' was %s", e->id, words[e->kind]);
         if (job_read_config(j, &why) < 0) {

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The keyrings that Proxmox VE needs for an RBD storage on its own Ceph cluster, which is one without `monhost`. */
+#include "base/fence.h"
+#include "base/paths.h"
+#include "core/config/config.h"
+#include "wire/volname.h"
+
+/* A copy of what matters in the storage's definition, so that a job may keep it. */
+typedef struct PveCephLogin {
+        char storage[STORAGE_ID_MAX];
+        char user[129];
+} PveCephLogin;
+
+enum pve_ceph_action {
+        PVE_CEPH_CHECK,    /* changes nothing */
+        PVE_CEPH_COMPLETE, /* writes the keyring that is missing */
+        PVE_CEPH_RENEW,    /* the storage has a new key, which also replaces that in the user's keyring */
+};
+
+/* Whether Proxmox VE has set up a Ceph cluster. It does not block. */
+bool pve_ceph_exists(const Paths *p);
+/* False if the storage, which may be NULL, is of another type or on an external cluster. Pure. */
+bool pve_ceph_get_login(const StorageConfig *s, PveCephLogin *ret);
+/* 1 if a keyring was or would be written, else 0. It blocks. A change needs the lock of storage.cfg. */
+int pve_ceph_provide_keyrings(const Paths *p, const PveCephLogin *login, enum pve_ceph_action action,
+                              const Fence *fence, struct storaged_error *err);

@@ -1,0 +1,66 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""RBD storages on Proxmox VE's own Ceph cluster, whose guests look for the key in two files."""
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from ceph import CephTest, ceph
+from harness import main, needs_program, wait_until
+
+
+@needs_program("qemu-img")
+class OwnCluster(CephTest):
+    def setUp(self):
+        super().setUp()
+        self.pve = Path(self.d.root, "etc/pve")
+        self.priv = self.pve / "priv"
+        self.priv.mkdir(exist_ok=True)
+        (self.priv / "ceph.client.admin.keyring").write_text(self.admin_keyring())
+        conf = re.sub(r"keyring = .*\n", "", Path(ceph.host_conf(self.lab)).read_text("utf-8"))
+        (self.pve / "ceph.conf").write_text(conf + f"keyring = {self.priv}/$cluster.$name.keyring\n")
+
+    def assert_guests_can_log_in(self, storage, user):
+        """Proxmox VE gives QEMU only the user and ceph.conf, and gives its own commands the storage's keyring."""
+        config = self.d.get("/storage/" + storage)
+        self.assertEqual(config.get("username", "admin"), user)
+        image = self.d.alloc(storage, 100, "", "4M").split(":")[1]
+        options = {"driver": "rbd", "pool": config["pool"], "image": image, "conf": f"{self.pve}/ceph.conf", "user": user}
+        self.inside("qemu-img", "info", "json:" + json.dumps({"driver": "raw", "file": options}))
+        self.assertIn(self.mon("auth get", entity="client." + user)[0]["key"], (self.priv / f"ceph/{storage}.keyring").read_text())
+
+    def test_a_new_pool_and_an_existing_one_use_the_administrator(self):
+        self.d.pvesm("ceph", "pool", "add", "vms", "--add_storages", "1", timeout=120)
+        self.assert_guests_can_log_in("vms", "admin")
+        self.d.pvesm("add", "rbd", "old", "--pool", "rbd")
+        self.assert_guests_can_log_in("old", "admin")
+        self.d.pvesm("remove", "old")
+        self.assertEqual(os.listdir(self.priv / "ceph"), ["vms.keyring"])
+
+    def test_storages_of_0_4_get_the_keyring_that_they_lack(self):
+        self.d.pvesm("ceph", "pool", "add", "own", "--add_storages", "1", "--client", "own", timeout=120)
+        self.assert_guests_can_log_in("own", "own")
+        self.d.pvesm("add", "rbd", "plain", "--pool", "rbd")
+        self.d.stop()
+        files = self.priv / "ceph.client.own.keyring", self.priv / "ceph/plain.keyring"
+        for path in files:
+            path.unlink()
+        self.d = self.start_daemon()
+        wait_until(lambda: all(path.exists() for path in files), "both keyrings are written")
+        self.assert_guests_can_log_in("own", "own")
+        self.assert_guests_can_log_in("plain", "admin")
+
+    def test_a_new_key_reaches_the_guests(self):
+        (self.priv / "ceph.client.kube.keyring").write_text(self.admin_keyring().replace("client.admin", "client.kube"))
+        keyring = Path(self.tmp, "kube.keyring")
+        keyring.write_text(self.new_key("kube", mon="profile rbd", osd="profile rbd"), "utf-8")
+        self.d.pvesm("add", "rbd", "kube", "--pool", "rbd")
+        self.d.pvesm("set", "kube", "--username", "kube", "--keyring", str(keyring))
+        self.assert_guests_can_log_in("kube", "kube")
+
+
+if __name__ == "__main__":
+    main()
