@@ -28,7 +28,9 @@
 #include "core/daemon.h"
 #include "wire/json.h"
 
+#include "core/config/foreign.h"
 #include "core/config/config.h"
+#include "core/pve/claim-idle.h"
 
 #ifndef STORAGED_LIBDIR
 #define STORAGED_LIBDIR "/usr/lib/storaged"
@@ -55,8 +57,9 @@ typedef struct Arguments {
 } Arguments;
 
 typedef struct Stop {
-        uint64_t timeout_usec; /* 0: a signal ends the event loop at once */
+        uint64_t timeout_usec; /* 0: it does not wait for tasks and requests */
         bool is_requested;
+        bool has_last_work; /* it has work to do at a stop, even if it does not wait for tasks */
 } Stop;
 
 static void usage(FILE *f)
@@ -387,7 +390,7 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
         Stop *stop = userdata;
 
         (void) info;
-        if (stop->is_requested || stop->timeout_usec == 0)
+        if (stop->is_requested || (stop->timeout_usec == 0 && !stop->has_last_work))
                 return sd_event_exit(sd_event_source_get_event(source), 0);
         stop->is_requested = true;
         return 0;
@@ -415,8 +418,10 @@ static int run_daemon(Core *core, sd_event *event, const HttpsPortOptions *https
                 r = sd_event_run(event, UINT64_MAX);
         (void) sd_notify(false, "STOPPING=1");
         log_info("stopping");
-        if (stop->is_requested)
+        if (stop->is_requested && stop->timeout_usec > 0)
                 shutdown_wait(core, server, stop->timeout_usec);
+        if (stop->is_requested)
+                claim_idle_release_at_stop(core);
         /* The modules expect a finished loop when they are freed. */
         if (sd_event_exit(event, 0) >= 0)
                 (void) sd_event_loop(event);
@@ -464,6 +469,7 @@ static int run(const Arguments *a)
                 return dump_plugin(core, a->dump_plugin);
         if (a->once_method)
                 return run_once(core, a);
+        stop.has_last_work = schema_is_beside_pve(core->schema);
         return run_daemon(core, event, &a->https_port, &stop);
 }
 

@@ -77,6 +77,7 @@
 #include "core/nodes/links.h"
 #include "core/nodes/running.h"
 #include "core/nodes/stream.h"
+#include "core/pve/claim-idle.h"
 #include "core/pve/claim.h"
 #include "core/thin/loan.h"
 #include "core/pve/manage.h"
@@ -134,6 +135,7 @@ static const Duty *const duties[] = {
         &ha_presence_duty,      /* core/ha/failover/presence.c */
         &ha_manager_duty,       /* core/ha/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
+        &claim_idle_duty,       /* core/pve/claim-idle.c */
         &loan_duty,             /* core/thin/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &move_lost_duty,        /* core/move/lost.c */

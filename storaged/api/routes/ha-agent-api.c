@@ -7,6 +7,7 @@
 #include "core/ha/failover/adopt.h"
 #include "core/ha/failover/agent.h"
 #include "core/ha/failover/own-node.h"
+#include "core/pve/claim-idle.h"
 
 static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
@@ -39,6 +40,7 @@ static void shut_down(Request *r)
         for (size_t i = 0; phases[i]; i++)
                 if (str_eq(phases[i], request_get(r, "phase")))
                         phase = i;
+        claim_idle_note_shutdown();
         ha_agent_shut_down(r->core, phase, request_on_reply, r);
 }
 

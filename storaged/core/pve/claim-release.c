@@ -112,6 +112,8 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         configured = inventory_find_configured(&v.configs, c->volid, here);
         if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)
                 configured = NULL; /* as after a stop; but Proxmox VE starts a guest only where its configuration is */
+        if (c->options.even_if_configured)
+                configured = NULL;
         facts.user = user ? user->id : NULL;
         facts.configured = configured && volume_is_held_by(v.records, here) ? configured->id : NULL;
         facts.is_migrating = volume_is_migrating(v.records);
@@ -124,6 +126,6 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         if (r >= 0)
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
         if (r >= 0 && volume_is_held_by(v.records, here))
-                log_info("volume '%s': released for another node, because nothing here uses it", c->volid);
+                log_info("volume '%s': released for other nodes, because nothing here uses it", c->volid);
         return r;
 }

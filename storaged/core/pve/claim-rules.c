@@ -30,6 +30,16 @@ int claim_check_release(const ReleaseFacts *f, const char *volid, const char *he
         return 0;
 }
 
+/* A volume that was activated by hand stays active for as long as possible, because somebody may be about to use it. */
+bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
+{
+        if (occasion == IDLE_SHUTDOWN)
+                return true;
+        if (occasion == IDLE_STOP)
+                return f->was_taken_by_task || f->has_guest_left;
+        return f->was_taken_by_task && f->has_guest_left;
+}
+
 /*
  * A node's agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired,
  * long after the watchdog has reset the node. But it gets the lock at once from an agent that was idle or shutting

@@ -16,6 +16,22 @@ typedef struct ReleaseFacts {
 /* -EBUSY if node `here` needs the volume. */
 int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err);
 
+/* --- giving it up unasked */
+
+enum idle_occasion {
+        IDLE_ROUTINE,
+        IDLE_STOP,     /* of storaged, which may be restarted, or end with its node */
+        IDLE_SHUTDOWN, /* of the node */
+};
+
+typedef struct IdleFacts {
+        bool was_taken_by_task; /* the lease names a process; otherwise an administrator may have activated it */
+        bool has_guest_left;    /* only configurations on other nodes name the volume */
+} IdleFacts;
+
+/* Whether the holder releases a lease that nothing uses. */
+bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion);
+
 /* --- Proxmox VE's HA; times are in seconds since 1970 */
 
 typedef struct HaFacts {

@@ -20,10 +20,11 @@ enum claim_kind {
 
 typedef struct ClaimOptions {
         enum claim_kind kind;
-        bool reclaim;     /* clear leases that are in the way; templates and other content take none */
-        bool if_lapsed;   /* CLAIM_RELEASE: only if volume_may_have_lapsed() */
-        bool settle;      /* VOLUME_DEACTIVATE: decide the ticket first */
-        const char *peer; /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
+        bool reclaim;            /* clear leases that are in the way; templates and other content take none */
+        bool if_lapsed;          /* CLAIM_RELEASE: only if volume_may_have_lapsed() */
+        bool even_if_configured; /* CLAIM_RELEASE: also if a stopped guest of this node has the volume */
+        bool settle;             /* VOLUME_DEACTIVATE: decide the ticket first */
+        const char *peer;        /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
 } ClaimOptions;
 
 /* Like volume_call(), which is all that it does if nothing is in the way. Copies everything. */

@@ -152,9 +152,24 @@ static void only_an_armed_watchdog_and_a_lost_lock_prove_fencing(void **state)
         }
 }
 
+static void a_lease_that_was_taken_by_hand_lasts_longest(void **state)
+{
+        const IdleFacts by_hand = { 0 }, by_task = { .was_taken_by_task = true }, left = { .has_guest_left = true };
+        const IdleFacts both = { .was_taken_by_task = true, .has_guest_left = true };
+
+        (void) state;
+        for (enum idle_occasion occasion = IDLE_ROUTINE; occasion <= IDLE_SHUTDOWN; occasion++) {
+                assert_true(claim_idle_may_end(&both, occasion));
+                assert_int_equal(claim_idle_may_end(&by_task, occasion), occasion != IDLE_ROUTINE);
+                assert_int_equal(claim_idle_may_end(&left, occasion), occasion != IDLE_ROUTINE);
+                assert_int_equal(claim_idle_may_end(&by_hand, occasion), occasion == IDLE_SHUTDOWN);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_lease_that_was_taken_by_hand_lasts_longest),
                 cmocka_unit_test(what_is_cleared),
                 cmocka_unit_test(the_configuration_decides_a_migration),
                 cmocka_unit_test(each_reason_keeps_a_lease),
