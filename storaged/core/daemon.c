@@ -79,6 +79,7 @@
 #include "core/nodes/stream.h"
 #include "core/pve/claim-idle.h"
 #include "core/pve/claim.h"
+#include "core/pve/double-use.h"
 #include "core/thin/loan.h"
 #include "core/pve/manage.h"
 #include "core/pve/thin-nodes.h"
@@ -136,6 +137,7 @@ static const Duty *const duties[] = {
         &ha_manager_duty,       /* core/ha/failover/manager.c */
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &claim_idle_duty,       /* core/pve/claim-idle.c */
+        &double_use_duty,       /* core/pve/double-use.c */
         &loan_duty,             /* core/thin/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &move_lost_duty,        /* core/move/lost.c */

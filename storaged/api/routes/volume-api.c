@@ -43,6 +43,7 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
                 .reclaim = params_get_bool(&r->params, "reclaim", false),
                 .settle = params_get_bool(&r->params, "settle", false),
                 .peer = request_get(r, "migrated-from"),
+                .guest = op == VOLUME_ACTIVATE ? json_get_uint(args, "guest", 0) : 0,
         };
 
         if (args && json_add_string(args, "follow-size", get_size_rule(r, op)) >= 0)
@@ -359,7 +360,10 @@ static const ParamSpec activate_params[] = {
           .type = PARAM_INTEGER,
           .min = 1,
           .max = 999999999,
-          .description = "The guest of Proxmox VE that is about to start on the volume, or to have it plugged in." },
+          .arg = "guest",
+          .description =
+                  "The guest of Proxmox VE that is about to start on the volume, or to have it plugged in. It is "
+                  "refused if another guest on this node is running on the volume." },
         SYNC_PARAM,
         { 0 },
 };

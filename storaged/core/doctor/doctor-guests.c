@@ -6,6 +6,7 @@
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/guest/volumes.h"
+#include "core/pve/double-use.h"
 #include "core/pve/manage.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
@@ -18,7 +19,7 @@
 typedef struct Round {
         Doctor *d;
         json_object *listed; /* {STORAGE: {VOLID: 1}} */
-        unsigned n_missing, n_unheld;
+        unsigned n_missing, n_unheld, n_doubled;
 } Round;
 
 static json_object *list_storage(Round *round, const char *storage)
@@ -181,6 +182,24 @@ static void check_held(Round *round, const Guest *g, const Need *n)
                            g->id, n->volid, n->slot);
 }
 
+/* Only a shared storage has leases for several nodes, and the mark of a shared disk. */
+static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const Need *n)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const Guest *other = double_use_find_next(guests, g, n);
+        AUTO(freep) VolumeRecords *v = NULL;
+        const char *action;
+
+        if (!other || round->n_doubled >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
+            v->is_local || v->is_shared_disk)
+                return;
+        round->n_doubled++;
+        action = doctor_action(round->d, "detach it from one of them, or run `pvesm shared-volume add %s`",
+                               command_name_argument(n->volid, "VOLUME"));
+        doctor_row(round->d, "warning", "DISK_OF_TWO_GUESTS", n->volid, action,
+                   "guests %s and %s both have '%s', which is not marked as a shared disk", g->id, other->id, n->volid);
+}
+
 void check_guests(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -205,6 +224,7 @@ void check_guests(Doctor *d)
                         check_writable(&round, g, n);
                         check_machine(&round, g, n);
                         check_held(&round, g, n);
+                        check_second_guest(&round, &v, g, n);
                 }
         if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)
                 doctor_row(d, "ok", "GUESTS", NULL, NULL, "no guest lacks a volume or a lease");

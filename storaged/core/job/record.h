@@ -20,6 +20,7 @@ enum record_kind {
         RECORD_LOCAL_LEASE,
         RECORD_TICKET,
         RECORD_SHARED_DISK,
+        RECORD_DOUBLE_USE,
         RECORD_HOLD,
         RECORD_TWINS,
         RECORD_MANAGED,

@@ -52,6 +52,13 @@ int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *
 int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
+/* claim-guest.c */
+
+/* -EBUSY if another guest than the one that the claim names is running on the volume on this node. */
+int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err);
+/* The volume is being deactivated, so the starts that were admitted to it are over. */
+void claim_forget_starts(const char *volid);
+
 /* claim-release.c */
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);

@@ -101,6 +101,29 @@ static bool has_ticket(const Claim *c)
                fs_glance_exists(path) > 0;
 }
 
+/* Whether it is an activation for writing, of a disk that has a lease in the cluster. */
+static bool takes_shared_lease(const Claim *c)
+{
+        return c->is_shared && !c->is_unleased && !json_get(c->call.args, "mode") &&
+               !json_get(c->call.args, "snapshot");
+}
+
+static void activate(Claim *c)
+{
+        if (c->peer && takes_shared_lease(c))
+                begin_job(c, "activate", claim_activate, on_end);
+        else
+                volume_call(c->core, &c->call, on_first_attempt, c);
+}
+
+static void on_admitted(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        if (err)
+                on_end(userdata, reply, err);
+        else
+                activate(userdata);
+}
+
 static int begin_activation(Claim *c)
 {
         json_object *args = c->call.args;
@@ -108,10 +131,10 @@ static int begin_activation(Claim *c)
 
         if (c->options.reclaim && c->is_unleased && is_plain && json_add_string(args, "mode", "read-only") < 0)
                 return -ENOMEM;
-        if (c->peer && c->is_shared && !c->is_unleased && is_plain)
-                begin_job(c, "activate", claim_activate, on_end);
+        if (c->options.guest > 0 && takes_shared_lease(c))
+                begin_job(c, "admit", claim_admit_guest, on_admitted);
         else
-                volume_call(c->core, &c->call, on_first_attempt, c);
+                activate(c);
         return 0;
 }
 
@@ -131,6 +154,8 @@ static int begin(Claim *c)
 
         if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
                 return -ENOMEM;
+        if (c->options.settle)
+                claim_forget_starts(c->volid);
         if (c->options.kind != CLAIM_CALL)
                 begin_job(c, kinds[c->options.kind].name, kinds[c->options.kind].run, on_end);
         else if (c->call.op == VOLUME_ACTIVATE)

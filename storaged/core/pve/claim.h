@@ -25,6 +25,7 @@ typedef struct ClaimOptions {
         bool even_if_configured; /* CLAIM_RELEASE: also if a stopped guest of this node has the volume */
         bool settle;             /* VOLUME_DEACTIVATE: decide the ticket first */
         const char *peer;        /* VOLUME_ACTIVATE: the source of the guest's migration; or NULL */
+        uint64_t guest; /* VOLUME_ACTIVATE: the VMID that is about to use the volume; 0: not known to be a start */
 } ClaimOptions;
 
 /* Like volume_call(), which is all that it does if nothing is in the way. Copies everything. */

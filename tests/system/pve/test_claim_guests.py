@@ -9,6 +9,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from cluster import cluster_is_possible
 from harness import die_with_parent, main, needs_program, wait_until
+from qemuguest import write_conf
 import test_claim
 
 
@@ -76,6 +77,61 @@ class Idle(Managed):
             self.configure(self.n1)
             self.n1.d.pvesm("set", "pool", "--content", "images,iso")  # or it would take a minute
             wait_until(lambda: not self.holders(), "the lease has ended")
+
+
+@unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
+@needs_program("qemu-system-x86_64")
+class TwoGuests(Managed):
+    def give_disk(self, vmid, options=""):
+        write_conf(self.shared, vmid, f"virtio0: {self.volid},size=1M{options}\n", "n1")
+
+    def refusal(self, vmid, **more):
+        return self.refused(self.ask(self.n1, "activate", reclaim=1, guest=vmid, **more), 409).message
+
+    def reported(self):
+        rows = self.n1.d.pvesm("doctor", "--output-format", "json", check=False).json
+        return [row["summary"] for row in rows if row["code"] == "DISK_OF_TWO_GUESTS"]
+
+    def test_a_second_guest_on_the_node_is_refused(self):
+        self.upgrade(self.n1)
+        wait_until(Path(self.shared, "priv/storaged/double-use/n1.json").exists, "n1 has looked at its guests")
+        for vmid in 100, 101:
+            self.give_disk(vmid)
+        task = self.task()
+        self.activate(self.n1, guest=100, pid=task.pid)
+        self.assertIn("guest 100", self.refusal(101, pid=os.getpid()), "it is being started")
+        guest = self.run_guest(self.n1)
+        task.communicate()
+        self.assertIn("guest 100 is running", self.refusal(101))
+        self.activate(self.n1, guest=100)  # a hot plug
+        self.activate(self.n1)  # a backup or a clone
+
+        with self.subTest("unless both only read it, or it is a shared disk"):
+            for vmid in 100, 101:
+                self.give_disk(vmid, ",ro=1")
+            self.activate(self.n1, guest=101)
+            self.give_disk(101)
+            self.assertIn("guest 100 is running", self.refusal(101))
+            self.must(self.n1, "share")
+            self.activate(self.n1, guest=101)
+            self.assertEqual(self.reported(), [])
+            self.must(self.n1, "unshare")
+        guest.kill()
+        self.activate(self.n1, guest=101)
+
+    def test_guests_that_shared_a_disk_at_the_upgrade_keep_it(self):
+        for vmid in 100, 101:
+            self.give_disk(vmid)
+        self.upgrade(self.n1)
+        self.activate(self.n1, guest=100)
+        self.run_guest(self.n1)
+        self.activate(self.n1, guest=101)
+        self.assertEqual(self.reported(), [f"guests 100 and 101 both have '{self.volid}', which is not marked as a shared disk"])
+        self.give_disk(102)
+        self.n1.d.stop()
+        self.restart(self.n1)
+        self.activate(self.n1, guest=101)
+        self.assertIn("guest 100 is running", self.refusal(102))
 
 
 if __name__ == "__main__":
