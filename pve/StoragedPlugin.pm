@@ -525,9 +525,12 @@ sub guard_against_qmeventd {
 
 # --- leases
 
+# A volume is a guest's disk unless it is known to be something else. Proxmox VE renames the types of disks now and then.
 sub is_disk {
     my ($builtin, $volname) = @_;
-    return ($builtin->parse_volname($volname))[0] =~ /^(?:images|rootdir)$/;
+    my ($type) = $builtin->parse_volname($volname);
+
+    return $type !~ /\A(?:iso|vztmpl|backup|snippets|import)\z/x;
 }
 
 # A lease is not reclaimed while the process that has activated it lives. Tasks and commands end; these don't.

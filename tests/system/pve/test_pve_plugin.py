@@ -55,6 +55,13 @@ class Plugin(DaemonTest):
         self.assertEqual(self.d.volids("theirs"), [volid])
         self.assertEqual(self.d.get(self.d.at("theirs", "/holders"), volume=volid), [])
 
+    def test_a_disk_takes_a_lease_whatever_its_type_is_called(self):
+        for release in {"PVE_APIVER": "17"}, {"PVE_APIVER": "18", "PVE_DISK_TYPE": "guest-disk"}:
+            (start,) = self.calls(("activate_volumes", [self.disk]), **release)
+            self.assertEqual((start.error, start.builtin, self.leases(self.disk)), ("", [], ["n1"]))
+            (stop,) = self.calls(("deactivate_volumes", [self.disk]), **release)
+            self.assertEqual((stop.error, stop.builtin, self.leases(self.disk)), ("", [], []))
+
     def test_a_storage_stays_managed_while_pmxcfs_restarts(self):
         """The files are back as soon as the plugin waits for them."""
         self.d.stop()

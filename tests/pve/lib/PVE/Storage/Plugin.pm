@@ -50,13 +50,26 @@ sub parse_config {
     return { ids => \%storages };
 }
 
+# From API 17 on, there are three types of guests' volumes. PVE_DISK_TYPE is a type that a later release may invent.
+sub type_of_guest_volume {
+    my ($class, $name) = @_;
+    my $api = $class->can('api') ? $class->api() : $ENV{PVE_APIVER} // 15;
+
+    return $ENV{PVE_DISK_TYPE} if $ENV{PVE_DISK_TYPE};
+    return 'images'            if $api < 17;
+    return 'ct-vol'            if $name =~ /\Asubvol-/;
+    return $name =~ /\Avm-\d+-state-/ ? 'vm-state' : 'vm-vol';
+}
+
 sub parse_volname {
-    my (undef, $volname) = @_;
+    my ($class, $volname) = @_;
     my ($folder) = $volname =~ m{^(iso|backup)/};
-    my ($name, $prefix, $vmid) = $volname =~ m{((vm|base)-(\d+)-[^/]+)\z};
+    my ($name, $prefix, $vmid) = $volname =~ m{((vm|base|subvol)-(\d+)-[^/]+)\z};
 
     return $folder if $folder;
-    return ('images', $name, $vmid, undef, undef, $prefix eq 'base', $name =~ /\.qcow2\z/ ? 'qcow2' : 'raw');
+    my $format = $name =~ /\.qcow2\z/ ? 'qcow2' : 'raw';
+
+    return (type_of_guest_volume($class, $name), $name, $vmid, undef, undef, $prefix eq 'base', $format);
 }
 
 sub filesystem_path {
