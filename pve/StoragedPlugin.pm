@@ -1401,7 +1401,7 @@ use parent 'PVE::Storage::Plugin';
 
 our $VERSION = '0.5.0';
 
-my $NEWEST_API = 15;
+my $NEWEST_API = 17;
 
 # A version above the node's is refused, and one below it prints a warning with each command.
 sub api {

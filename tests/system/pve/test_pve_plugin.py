@@ -391,10 +391,14 @@ class Plugin(DaemonTest):
         self.assertIn("use an absolute path", pveplugin.outcomes(r.out)[0].error)
 
     def test_api_version_is_the_nodes_or_our_newest(self):
-        for theirs, ours in ((10, 10), (11, 11), (15, 15), (16, 15)):
+        for theirs, ours in ((10, 10), (11, 11), (15, 15), (16, 16), (17, 17), (18, 17)):
             r = run(*STAND_IN, "-MPVE::Storage", "-e", "print PVE::Storage::Custom::StoragedPlugin->api",
                     env=dict(os.environ, PVE_APIVER=str(theirs)))
-            self.assertEqual((r.out, r.err), (str(ours), ""))
+            self.assertEqual((r.out, bool(r.err)), (str(ours), ours < theirs))
+
+    def test_an_untested_api_version_is_no_problem(self):
+        found = run(*STAND_IN, f"{REPO}/pve/pve-check", env=dict(os.environ, PVE_APIVER="18")).json
+        self.assertEqual((found["api"], found["problems"]), (18, []))
 
     def test_glusterfs_is_defined_and_needs_its_mount(self):
         self.write_config(f"glusterfs: old\n\tpath {self.tmp}\n\tvolume vm\n\tdisable\n")

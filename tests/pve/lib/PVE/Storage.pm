@@ -15,6 +15,8 @@ sub APIVER { return $ENV{PVE_APIVER} // 15 }
 
 require(__FILE__ =~ s{tests/pve/lib/PVE/Storage\.pm\z}{pve/StoragedPlugin.pm}r);
 PVE::Storage::Custom::StoragedPlugin->register();
+warn qq(Plugin "PVE::Storage::Custom::StoragedPlugin" is implementing an older storage API\n)
+    if PVE::Storage::Custom::StoragedPlugin->api() < APIVER();
 $PVE::Storage::Custom::Storaged::Client::SECONDS{alive} = 1 if $ENV{PVE_IMPATIENT};
 
 # A function's method, the order of the storage's id and section among its arguments, and whether it takes the lock.
