@@ -810,7 +810,7 @@ sub snapshot_to_merge {
         next if $frame[3] ne 'PVE::Storage::volume_snapshot_info';
         @frame = caller $depth + 1;
         last if ($frame[3] // '') !~ /::qemu_volume_snapshot_delete\z/;
-        return $DB::args[-1]; ## no critic (ProhibitPackageVars)
+        return $DB::args[3]; ## no critic (ProhibitPackageVars)
     }
     return undef;
 }
@@ -840,7 +840,7 @@ my %on_other_branch;
 sub volume_qemu_snapshot_method {
     my ($builtin, $storeid, $scfg, $volname) = @_;
     my $deletion = arguments_of('do_snapshots_type') && arguments_of('qemu_volume_snapshot_delete');
-    my $snapname = $deletion && is_chain($builtin, $scfg, $volname) ? $deletion->[-1] : undef;
+    my $snapname = $deletion && is_chain($builtin, $scfg, $volname) ? $deletion->[3] : undef;
 
     return $builtin->volume_qemu_snapshot_method($storeid, $scfg, $volname)
         if !defined $snapname
