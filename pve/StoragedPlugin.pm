@@ -1414,6 +1414,12 @@ sub register {
     my $plugins = $class->private()->{plugins};
     my @types   = grep { $plugins->{$_} } qw(dir nfs cifs iscsi lvm rbd zfs);
 
+    # If another plugin fails, the loader removes our own type, and calls this method again.
+    if (($plugins->{lvm} // '') =~ /Storaged/) {
+        $class->SUPER::register();
+        $plugins->{multipath} = 'PVE::Storage::Custom::Storaged::Type::multipath';
+        return;
+    }
     if (!$plugins->{multipath}) { # another plugin's type of that name is left alone
         $class->SUPER::register();
         push @PVE::Storage::Plugin::SHARED_STORAGE, 'multipath';

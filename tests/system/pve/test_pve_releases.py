@@ -76,5 +76,13 @@ class SnapshotDeletion(Release):
             self.assertEqual(self.prepared_merges(), ["monday"])
 
 
+class Loading(Release):
+    def test_the_plugin_can_be_registered_again(self):
+        script = """my $types = PVE::Storage::Plugin->private->{plugins}; my %before = %$types; delete $types->{multipath};
+            PVE::Storage::Custom::StoragedPlugin->register(); print grep { $types->{$_} ne $before{$_} } keys %before"""
+        r = self.perl("-MPVE::Storage", "-e", script)
+        self.assertEqual((r.out, r.err), ("", ""))
+
+
 if __name__ == "__main__":
     main()
