@@ -45,7 +45,7 @@ def current():
     if "STORAGED_DEBS" in os.environ:
         return os.path.abspath(os.environ["STORAGED_DEBS"])
     out = os.path.join(BUILD, "deb-test")
-    sources = [BUILD + "/obj/**/*.o", "dist/*", "docs/**", "hooks/**", "pve/*", "udev/*", "plugins/*/*.7", "build/web/*", "NEWS"]
+    sources = [BUILD + "/obj/**/*.o", "dist/*", "docs/**", "hooks/**", "pve/**", "udev/*", "plugins/*/*.7", "build/web/*", "NEWS"]
     return _build(out, ["tools/make-deb", ".", out, BUILD], PACKAGING + sources)
 
 

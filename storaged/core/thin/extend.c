@@ -192,7 +192,7 @@ static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords 
         return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
 }
 
-/* Proxmox VE's own code sets no mark. On a managed storage it runs only under the bypass lock (StoragedPlugin.pm). */
+/* Proxmox VE's own code sets no mark. On a managed storage it runs only under the bypass lock (Storaged/Lvm.pm). */
 static bool do_all_writers_mark(Job *j, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

@@ -65,7 +65,10 @@ class Release(unittest.TestCase):
         (deb,) = glob.glob(debs.current() + "/storaged-pve_*.deb")
         run("dpkg-deb", "--raw-extract", deb, self.dir / "pve")
         files = [path for path in run("find", "usr", "-type", "f", cwd=self.dir / "pve").lines if not path.startswith("usr/share/doc/")]
-        self.assertEqual(sorted(files), ["usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm", "usr/share/storaged/pve-check"])
+        modules = ["usr/share/perl5/PVE/Storage/Custom/" + name for name in glob.glob("**/*.pm", root_dir=REPO + "/pve", recursive=True)]
+        self.assertEqual(sorted(files), sorted([*modules, "usr/sbin/storaged-emergency-start", "usr/share/man/man8/storaged-emergency-start.8.gz",
+                                                "usr/share/storaged/pve-apt-check", "usr/share/storaged/pve-check"]))
+        self.assertIn("/etc/apt/apt.conf.d/50storaged-pve\n", (self.dir / "pve/DEBIAN/conffiles").read_text())
         self.assertIn("activate-noawait pve-api-updates\n", (self.dir / "pve/DEBIAN/triggers").read_text())
 
     def test_pvecm_has_its_own_completion(self):

@@ -95,7 +95,7 @@ class Guards(DaemonTest):
         volname = self.d.post(self.d.at("one", "/content"), vmid=100, filename="vm-100-disk-1.qcow2", size="1M").split(":")[1]
         for pid in self.d.workers():
             os.kill(pid, signal.SIGSTOP)
-        script = f"PVE::Storage::Custom::Storaged::Managed::thin_snapshots({{ vgname => 1 }}, 'one', '{volname}'); warn 'it is listed'"
+        script = f"Storaged::Chain::thin_snapshots({{ vgname => 1 }}, 'one', '{volname}'); warn 'it is listed'"
         self.assertIn("it is listed", self.error_of(script))
 
     def test_mount_options_that_would_make_the_storage_inactive_are_refused(self):

@@ -4,11 +4,13 @@
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
 from harness import REPO, DaemonTest, MiB, is_stopped, main, needs_program, needs_root, run, tmpfs, wait_until
@@ -69,7 +71,7 @@ class Plugin(DaemonTest):
         os.rename(top, top + ".away")
         os.mkdir(top)
         script = f"""BEGIN {{ *CORE::GLOBAL::sleep = sub {{ rename '{top}.away', '{top}' }} }} use PVE::Storage;
-            print map {{ PVE::Storage::Custom::Storaged::Type::is_managed($_) }} qw(one theirs)"""
+            print map {{ Storaged::Switch::is_managed($_) }} qw(one theirs)"""
         self.assertEqual(run(*STAND_IN, "-e", script, env=dict(os.environ, STORAGED_ROOT=self.root)).out, "10")
 
     def test_a_node_that_has_rebooted_waits_for_its_unfence(self):
@@ -89,10 +91,12 @@ class Plugin(DaemonTest):
         self.d.pvesm("set", "one", "--disable", 1)
         self.assertFalse(self.calls(("deactivate_volumes", [self.disk]))[0].error)
 
-    def test_an_unknown_holder_of_the_lock_does_not_wait_for_storaged(self):
+    def test_an_unknown_holder_of_the_lock_is_refused(self):
         ours, unknown = self.calls(*((name, "one", 100, "raw", None, 1024) for name in ("vdisk_alloc", "other_allocator")))
         self.assertEqual((ours.result, ours.builtin), (["one:100/vm-100-disk-1.raw"], []))
-        self.assertEqual(unknown.builtin, ["lock", "alloc_image"])
+        self.assertEqual(unknown.builtin, ["lock"])
+        self.assertIn("PVE::Storage::other_allocator calls alloc_image while it holds the storage's lock", unknown.error)
+        self.assertEqual(self.calls(("other_allocator", "theirs", 100, "raw", None, 1024))[0].result, ["theirs:builtin"])
 
     def test_its_own_code_keeps_out_of_the_growth_of_a_thin_disk(self):
         os.makedirs(self.root + "/etc/pve/priv/lock/storage-one:bypass")
@@ -390,30 +394,73 @@ class Plugin(DaemonTest):
         r = run(*pveplugin.command(("vdisk_free", self.disk)), env=dict(os.environ, STORAGED_ROOT="root"), cwd=self.tmp)
         self.assertIn("use an absolute path", pveplugin.outcomes(r.out)[0].error)
 
-    def test_api_version_is_the_nodes_or_our_newest(self):
-        for theirs, ours in ((10, 10), (11, 11), (15, 15), (16, 16), (17, 17), (18, 17)):
-            r = run(*STAND_IN, "-MPVE::Storage", "-e", "print PVE::Storage::Custom::StoragedPlugin->api",
-                    env=dict(os.environ, PVE_APIVER=str(theirs)))
-            self.assertEqual((r.out, bool(r.err)), (str(ours), ours < theirs))
-
-    def test_an_untested_api_version_is_no_problem(self):
-        found = run(*STAND_IN, f"{REPO}/pve/pve-check", env=dict(os.environ, PVE_APIVER="18")).json
-        self.assertEqual((found["api"], found["problems"]), (18, []))
-
     def test_glusterfs_is_defined_and_needs_its_mount(self):
         self.write_config(f"glusterfs: old\n\tpath {self.tmp}\n\tvolume vm\n\tdisable\n")
         self.assertIn("'old' is not mounted", pveplugin.calls(self.root, ("vdisk_list", "old"))[0].error)
 
-    def test_check_tells_whether_the_plugin_is_in_place(self):
-        def check(change):
-            return run(*STAND_IN, "-MPVE::Storage", "-e", f"{change}; do '{REPO}/pve/pve-check'").json
+    def test_the_plugin_has_the_version_of_storaged(self):
+        self.assertEqual(run(*STAND_IN, f"{REPO}/pve/pve-check").json["plugin"], self.d.get("/version")["version"])
 
-        types = dict.fromkeys(("dir", "nfs", "cifs", "glusterfs", "lvm", "rbd", "multipath"), 1)
-        self.assertEqual(check(""), {"api": 15, "plugin": self.d.get("/version")["version"], "types": types, "problems": []})
-        displaced = check("PVE::Storage::Plugin->private->{plugins}{lvm} = 'Other'")
-        self.assertEqual(displaced["types"], dict(types, lvm=0))
-        self.assertRegex(*displaced["problems"], "'lvm' is served by Other")
-        self.assertRegex(*check("delete $PVE::Storage::{vdisk_free}")["problems"], "no function vdisk_free")
+    def test_a_deliberate_removal_is_not_restored(self):
+        copies = pathlib.Path(self.root, "etc/pve/priv/storaged/settings")
+        copies.mkdir(exist_ok=True)
+        self.d.stop()
+        self.add_thin()
+        for storage in "ibm", "thick":
+            (copies / storage).touch()
+        self.calls(("on_update_hook_full", "ibm", {}, ["nodes"], {}))
+        self.assertEqual(sorted(os.listdir(copies)), ["ibm", "thick"])
+        self.calls(("on_update_hook_full", "ibm", {}, ["thin"], {}), ("on_delete_hook", "thick"))
+        self.assertEqual(os.listdir(copies), [])
+
+    @needs_root()
+    def test_a_start_on_a_degraded_storage_warns_once(self):
+        top = self.enterContext(tmpfs(self.tmp + "/small", "4M"))
+        self.d.add_dir("small", top, content="images")
+        pveplugin.manage(self.root + "/etc/pve", "small")
+        start = ("activate_volumes", [self.d.alloc("small")])
+        pathlib.Path(top, "filler").write_bytes(bytes(shutil.disk_usage(top).free))
+        wait_until(lambda: self.d.get(self.d.at("small", "/status"), fresh=1)["state"] == "degraded", "the storage is full")
+        first, second = self.calls(start, start)
+        self.assertEqual((first.error, second.warnings), ("", []))
+        self.assertRegex(*first.warnings, "^storage 'small' is degraded: .*full")
+        self.assertEqual(self.calls(("storage_info",), PVE_PROGRAM="pvestatd")[0].warnings, [])
+
+    def emergency_start(self, vmid, *volids):
+        """Its `qm start` activates the volumes. Returns the command's result, and the outcome for each volume."""
+        qm, log = pathlib.Path(self.tmp, "bin/qm"), pathlib.Path(self.tmp, "qm.log")
+        qm.parent.mkdir(exist_ok=True)
+        start = shlex.join(pveplugin.command(*(("activate_volumes", [volid]) for volid in volids)))
+        qm.write_text(f'#!/bin/sh\nif [ "$1" = start ]; then {start} > {log}; else echo status: running; fi\n')
+        qm.chmod(0o755)
+        log.write_text("")
+        r = run(f"{REPO}/pve/storaged-emergency-start", vmid, check=False,
+                env=dict(os.environ, STORAGED_ROOT=self.root, PATH=f"{qm.parent}:{os.environ['PATH']}"))
+        return r, pveplugin.outcomes(log.read_text())
+
+    def test_an_emergency_start_frees_one_guest_for_one_start(self):
+        other = self.d.alloc("one", 101)
+        write_conf(self.d, 100, f"scsi0: {self.disk},size=1M\n")
+        write_conf(self.d, 101, f"scsi0: {other}\n")
+        self.d.stop()
+        r, (own, foreign) = self.emergency_start(100, self.disk, other)
+        self.assertIn("Guest 100 is running", r.out)
+        self.assertEqual((own.error, own.builtin[-1]), ("", "activate_volume"))
+        self.assertIn(f"'{self.disk}' is activated without a lease", own.warnings[-1])
+        for refused in foreign, self.calls(("activate_volumes", [self.disk]))[0]:
+            self.assertRegex(refused.error, "storaged can't be asked.*run storaged-emergency-start VMID")
+        for wrong, message in (102, "there is no guest 102"), ("100; true", "usage:"):
+            self.assertIn(message, self.emergency_start(wrong)[0].err)
+
+    def test_an_emergency_start_takes_and_obeys_leases_if_storaged_answers(self):
+        write_conf(self.d, 100, f"scsi0: {self.disk}\n")
+        (start,) = self.emergency_start(100, self.disk)[1]
+        self.assertEqual((start.error, start.builtin, self.leases(self.disk)), ("", [], ["n1"]))
+        (path,) = pathlib.Path(self.root, "etc/pve/priv/storaged/leases/one").iterdir()
+        path.write_text(path.read_text().replace('"n1"', '"n2"'))
+        (start,) = self.emergency_start(100, self.disk)[1]
+        self.assertIn("'n2'", start.error)
+        self.assertEqual(start.builtin, [])
 
     def add_thin(self):
         self.write_config("lvm: ibm\n\tvgname ibm\n\tthin 1\n\nlvm: thick\n\tvgname thick\n\tsnapshot-as-volume-chain 1\n")
@@ -455,6 +502,12 @@ class Plugin(DaemonTest):
         self.assertEqual([line.split()[-1] for line in warnings("remove").splitlines()], sorted(MANAGED))
         self.write_config("multipath: san\n")
         self.assertIn("will delete the multipath and glusterfs storages", warnings("remove"))
+
+
+class PluginOnApi17(Plugin):
+    def setUp(self):
+        self.enterContext(mock.patch.dict(os.environ, PVE_APIVER="17"))
+        super().setUp()
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 The storages and daemons are the test's own; the node's storage.cfg is not touched.
 """
 import filecmp
+import glob
 import os
 import sys
 import unittest
@@ -25,12 +26,13 @@ def perl(code, **more):
 @needs_pve
 class Loading(DaemonTest):
     def test_the_installed_plugin_is_this_one(self):
-        self.assertTrue(filecmp.cmp(REPO + "/pve/StoragedPlugin.pm", "/usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm"), "make install-pve")
+        for name in glob.glob("**/*.pm", root_dir=REPO + "/pve", recursive=True):
+            self.assertTrue(filecmp.cmp(f"{REPO}/pve/{name}", f"/usr/share/perl5/PVE/Storage/Custom/{name}"), "make install-pve")
 
     def test_it_loads_without_a_warning_and_is_in_place(self):
         self.assertEqual(perl("").err, "")
         found = run(REPO + "/pve/pve-check").json
-        self.assertEqual((found["plugin"], found["problems"], set(found["types"].values())), (self.d.get("/version")["version"], [], {1}))
+        self.assertEqual((found["plugin"], found["problems"] + found["limits"], set(found["types"].values())), (self.d.get("/version")["version"], [], {1}))
 
     def test_multipath_and_auto_repair_survive_a_rewrite(self):
         text = "multipath: san\n\tcontent images\n\nrbd: pool\n\tauto-repair 0\n\tpool kube\n\nlvm: ibm\n\tvgname ibm\n\tbase san:36005076\n"

@@ -12,12 +12,13 @@ use Symbol qw(qualify_to_ref);
 use PVE::Storage::Plugin;
 
 sub APIVER { return $ENV{PVE_APIVER} // 15 }
+sub APIAGE { return $ENV{PVE_APIAGE} // APIVER() - 9 }
 
 require(__FILE__ =~ s{tests/pve/lib/PVE/Storage\.pm\z}{pve/StoragedPlugin.pm}r);
 PVE::Storage::Custom::StoragedPlugin->register();
 warn qq(Plugin "PVE::Storage::Custom::StoragedPlugin" is implementing an older storage API\n)
     if PVE::Storage::Custom::StoragedPlugin->api() < APIVER();
-$PVE::Storage::Custom::Storaged::Client::SECONDS{alive} = 1 if $ENV{PVE_IMPATIENT};
+$Storaged::Client::SECONDS{alive} = 1 if $ENV{PVE_IMPATIENT};
 
 # A function's method, the order of the storage's id and section among its arguments, and whether it takes the lock.
 my %FUNCTIONS = (
@@ -27,7 +28,7 @@ my %FUNCTIONS = (
     vdisk_clone       => [qw(clone_image section locked)],
     blockdev_options  => [qw(qemu_blockdev_options section)],
     other_allocator   => [qw(alloc_image id locked)], # as a later version of Proxmox VE may have
-    (map { $_ => [ $_, 'id' ] } qw(on_delete_hook volume_qemu_snapshot_method)),
+    (map { $_ => [ $_, 'id' ] } qw(on_delete_hook on_update_hook_full volume_qemu_snapshot_method)),
     (map { $_ => [ $_, qw(section locked) ] } qw(rename_volume rename_snapshot)),
     (map { $_ => [ $_, 'section' ] } qw(volume_resize volume_size_info volume_snapshot volume_snapshot_info)),
     (map { $_ => [ $_, 'section' ] } qw(volume_snapshot_delete volume_snapshot_rollback volume_rollback_is_possible)),
@@ -138,7 +139,8 @@ sub vdisk_list {
 # One round of pvestatd.
 sub storage_info {
     my ($config) = @_;
-    my (%cache, %info);
+    my %cache = APIVER() >= 17 ? (status_only => 1) : ();
+    my %info;
 
     for my $id (keys $config->{ids}->%*) {
         my ($class, undef, $section) = eval { activate($config, $id, \%cache) };

@@ -23,6 +23,7 @@ my %ANSWERS = (
     map { $_ => 1 } qw(check_connection activate_storage activate_volume deactivate_volume unmap_volume free_image),
     qw(volume_resize volume_size_info volume_snapshot volume_rollback_is_possible on_delete_hook),
     qw(volume_snapshot_delete rename_snapshot on_add_hook on_update_hook volume_export qemu_blockdev_options),
+    qw(on_update_hook_full),
 );
 for my $name (keys %ANSWERS) {
     *{ qualify_to_ref($name) } = sub { push @calls, $name; return $ANSWERS{$name} };
@@ -33,8 +34,15 @@ sub PVE::CephConfig::ceph_create_configuration { return push @calls, 'ceph_creat
 sub take_calls { return splice @calls }
 sub private    { return $registry }
 
+sub lookup {
+    my (undef, $type) = @_;
+    return $registry->{plugins}{$type};
+}
+
 sub register {
     my ($class) = @_;
+
+    die "type '" . $class->type() . "' is registered twice\n" if $registry->{plugins}{ $class->type() };
     return $registry->{plugins}{ $class->type() } = $class;
 }
 
