@@ -199,6 +199,13 @@ my %TABLE = (
         purpose   => 'is called to mark a task as ended with warnings',
         otherwise => "warnings are only in the task's log",
     },
+    cluster_update => {
+        library   => 'PVE::Cluster',
+        function  => 'cfs_update',
+        packages  => ['PVE::Cluster'],
+        purpose   => 'is called so that the current notifications.cfg is read',
+        otherwise => "alarms don't reach Proxmox VE's notification targets",
+    },
     notification => {
         library   => 'PVE::Notify',
         function  => 'notify',
@@ -276,7 +283,9 @@ sub module_files {
 
 sub applies {
     my ($entry) = @_;
-    return PVE::Storage::APIVER() >= ($entry->{since_api} // 0) && scalar(my @files = module_files($entry->{library}));
+
+    return 0 if $entry->{since_api} && PVE::Storage::APIVER() < $entry->{since_api};
+    return scalar(my @files = module_files($entry->{library}));
 }
 
 sub source_of {

@@ -116,6 +116,8 @@ struct Core {
         Gather *gather;                             /* core/nodes/gather.h */
         json_object *first_seen;                    /* wire/first-seen.h */
         json_object *pve_state;                     /* core/pve/host.c */
+        json_object *pve_findings;                  /* core/pve/plugin-watch.c */
+        json_object *pve_lost_settings;             /* core/pve/settings.c */
         bool has_renewal_failed;                    /* core/members/renewal.c: the last attempt left work to do */
         VolumeHold *holds;                          /* core/volume/hold.c */
         json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as core/fencing read it last */

@@ -81,7 +81,10 @@
 #include "core/pve/claim.h"
 #include "core/pve/double-use.h"
 #include "core/thin/loan.h"
+#include "core/pve/emergency.h"
 #include "core/pve/manage.h"
+#include "core/pve/plugin-watch.h"
+#include "core/pve/settings.h"
 #include "core/pve/thin-nodes.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-dependents.h"
@@ -138,6 +141,9 @@ static const Duty *const duties[] = {
         &claim_ha_duty,         /* core/pve/claim-ha.c */
         &claim_idle_duty,       /* core/pve/claim-idle.c */
         &double_use_duty,       /* core/pve/double-use.c */
+        &pve_emergency_duty,    /* core/pve/emergency.c */
+        &pve_plugin_duty,       /* core/pve/plugin-watch.c */
+        &pve_settings_duty,     /* core/pve/settings.c */
         &loan_duty,             /* core/thin/loan.c */
         &move_settle_duty,      /* core/move/settle.c */
         &move_lost_duty,        /* core/move/lost.c */
@@ -741,6 +747,8 @@ Core *daemon_free(Core *c)
         json_object_put(TAKE(c->first_seen));
         pauses_end(c);
         json_object_put(TAKE(c->pve_state));
+        json_object_put(TAKE(c->pve_findings));
+        json_object_put(TAKE(c->pve_lost_settings));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);
         c->storages = NULL;

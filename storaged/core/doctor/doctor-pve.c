@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "core/config/foreign.h"
 #include "core/doctor/doctor.h"
 #include "core/job/thread.h"
 #include "core/pve/host.h"
+#include "core/pve/plugin-watch.h"
 #include "core/storage/sharing.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
-#include "wire/json.h"
+#include "wire/json-rows.h"
 
 #define SYSTEMCTL_TIMEOUT_S 10
 #define REINSTALL(package) "reinstall the package " package ", check for overrides with `systemctl cat`"
@@ -20,39 +20,35 @@ static int list_managed(Core *c, void *ids, struct storaged_error *err)
         return managed_list(&c->paths, ids, err);
 }
 
-/* A storage that relies on the plugin, or NULL. */
-static const char *find_dependent(const Core *c, const StrList *managed)
+static const char *get_severity_of_failure(const Core *c, const char *dependent)
 {
-        for (size_t i = 0; i < c->config->n_storages; i++) {
-                const StorageConfig *s = c->config->storages[i];
-
-                if (strlist_has(managed, s->id) || storage_is_added_type(s))
-                        return s->id;
-                for (size_t k = 0; k < s->n_pairs; k++)
-                        if (pve_is_added_property(s, s->pairs[k].key))
-                                return s->id;
-        }
-        return NULL;
+        if (dependent)
+                return "error";
+        return pve_has_package(c) ? "warning" : "info";
 }
 
-static void check_plugin(Doctor *d, const StrList *managed)
+static void check_plugin(Doctor *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *dependent = NULL;
         AUTO_JSON *state = NULL;
-        bool works = job_pve_probe(d->job, &state, &why) >= 0 && pve_judge(state, d->node, NULL, &why) >= 0;
-        const char *dependent = find_dependent(d->core, managed);
 
-        if (works)
-                doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL, "Proxmox VE loads storaged's plugin %s",
-                           json_get_string(state, "plugin"));
-        else
-                doctor_row(d,
-                           dependent                  ? "error"
-                           : pve_has_package(d->core) ? "warning"
-                                                      : "info",
-                           "PVE_PLUGIN_MISSING", dependent, "install or reinstall the package storaged-pve",
+        if (job_pve_find_dependent(d->job, &dependent, &why) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                return;
+        }
+        if (job_pve_probe(d->job, &state, &why) < 0 || pve_judge(state, d->node, NULL, &why) < 0) {
+                doctor_row(d, get_severity_of_failure(d->core, dependent), "PVE_PLUGIN_MISSING", dependent,
+                           PVE_REPAIR_ADVICE,
                            "Proxmox VE ignores leases here, and deletes from storage.cfg what it doesn't know; %s",
                            why.text);
+                return;
+        }
+        doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL, "Proxmox VE loads storaged's plugin %s",
+                   json_get_string(state, "plugin"));
+        JSON_EACH (limit, json_get(state, "limits"))
+                doctor_row(d, "warning", "PVE_PLUGIN_LIMITED", NULL, PVE_UPGRADE_ADVICE,
+                           "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
 }
 
 /* True if it has locks. */
@@ -169,7 +165,7 @@ void check_pve(Doctor *d)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
                 return;
         }
-        check_plugin(d, &managed);
+        check_plugin(d);
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 

@@ -10,6 +10,8 @@
 #include "core/ha/failover/problems.h"
 #include "core/monitor/delivery.h"
 #include "core/monitor/problems.h"
+#include "core/pve/plugin-watch.h"
+#include "core/pve/settings.h"
 #include "core/thin/thin.h"
 
 const ProblemCheck problem_checks[] = {
@@ -20,6 +22,8 @@ const ProblemCheck problem_checks[] = {
         { "cluster directory", problems_of_cluster_directory },
         { "certificate", problems_of_certificates },
         { "workers", problems_of_workers },
+        { "Proxmox VE", problems_of_pve_plugin },
+        { "Proxmox VE", problems_of_pve_settings },
         { "storages", problems_of_storages },
         { "thin disks", problems_of_thin_disks },
         { "drains", problems_of_drains },

@@ -36,6 +36,16 @@ static bool is_setup(json_object *journal)
         return has_object(journal, "properties");
 }
 
+static bool is_settings_copy(json_object *copy)
+{
+        if (!has_object(copy, "settings"))
+                return false;
+        json_object_object_foreach (json_get(copy, "settings"), key, value)
+                if (!*key || !json_object_is_type(value, json_type_string))
+                        return false;
+        return true;
+}
+
 static bool is_fenced(json_object *file)
 {
         if (!has_object(file, "nodes"))
@@ -94,6 +104,11 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                              FATE(WITH_STORAGE, REPLACED),
                              .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
                              .restore = RESTORE_WITH_STORAGE },
+        [RECORD_PVE_SETTINGS] = { .path = OURS "settings/*",
+                                  FATE(WITH_STORAGE, REPLACED),
+                                  .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+                                  .required = KEYS("type"),
+                                  .is_valid = is_settings_copy },
         [RECORD_LOAN] = { .place = RECORD_ON_NODE,
                           .path = "loans/*.json",
                           FATE(WITH_STORAGE, KEPT),

@@ -24,6 +24,7 @@ enum record_kind {
         RECORD_HOLD,
         RECORD_TWINS,
         RECORD_MANAGED,
+        RECORD_PVE_SETTINGS,
         RECORD_LOAN,
         RECORD_SAVED_GUEST,
         RECORD_HOOK_EVENT,

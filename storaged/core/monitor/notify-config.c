@@ -273,6 +273,19 @@ static int read_target(NotifyConfig *c, const Section *s)
         return json_push(c->targets, TAKE(target));
 }
 
+int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script)
+{
+        AUTO_JSON *target = json_object_new_object();
+
+        if (notify_config_find(c, name))
+                return 0;
+        if (json_add_string(target, "name", name) < 0 || json_add_string(target, "type", "script") < 0 ||
+            json_add_string(target, "path", script) < 0 || json_add_string(target, "comment", "built in") < 0)
+                return -ENOMEM;
+        c->n_usable++;
+        return json_push(c->targets, TAKE(target));
+}
+
 static int take_settings(NotifyConfig *c, json_object *settings)
 {
         const char *networks = json_get_string(settings, "metrics-from");

@@ -1,19 +1,41 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/monitor/notify-file.h"
 
+#include <unistd.h>
+
 #include "core/config/cluster-file.h"
+#include "core/config/foreign.h"
 #include "core/monitor/rounds.h"
 #include "core/monitor/state.h"
 #include "core/nodes/everywhere.h"
 
+#define PROXMOX_TARGET "proxmox-ve"
+#define PROXMOX_SCRIPT "/usr/share/storaged/pve-notify"
+
 static const ClusterFileType notify_file = { .name = NOTIFY_FILE, .lock = "storaged-notifications" };
+
+/* Returns the script that passes alarms on to Proxmox VE, or NULL if the package storaged-pve is not installed. */
+static char *find_proxmox_script(const Core *c)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (!schema_is_beside_pve(c->schema) || str_printf(&path, "%s" PROXMOX_SCRIPT, c->paths.root) < 0)
+                return NULL;
+        return access(path, X_OK) == 0 ? TAKE(path) : NULL;
+}
 
 static int take_text(Monitor *m, const char *text, size_t len, struct storaged_error *err)
 {
         bool was_wanted = rounds_are_wanted(m);
+        AUTO(freep) char *script = find_proxmox_script(m->core);
         NotifyConfig config;
         int r = notify_config_parse(text, len, &config);
 
+        if (r >= 0 && script) {
+                r = notify_config_add_builtin(&config, PROXMOX_TARGET, script);
+                if (r < 0)
+                        notify_config_deinit(&config);
+        }
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
         ignored_report(NOTIFY_FILE, &config.ignored);

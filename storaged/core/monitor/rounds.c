@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/config/foreign.h"
+#include "core/config/foreign.h"
 #include "core/job/duty.h"
 #include "core/ha/store/store.h"
 #include "core/monitor/alarms.h"
@@ -39,8 +40,13 @@ static bool is_scraped(const Monitor *m)
 
 bool rounds_are_wanted(const Monitor *m)
 {
-        return !m->core->is_stopping && (m->config.is_always || m->config.n_usable > 0 || m->events->log ||
-                                         is_scraped(m) || alarms_are_open(m) || ha_is_used(m->core));
+        /* On Proxmox VE a round also finds the built-in target, whose package may be installed at any time. */
+        bool has_targets = m->config.n_usable > 0 || schema_is_beside_pve(m->core->schema);
+        bool has_readers = m->events->log || is_scraped(m);
+
+        if (m->core->is_stopping)
+                return false;
+        return m->config.is_always || has_targets || has_readers || alarms_are_open(m) || ha_is_used(m->core);
 }
 
 static const Duty round_duty, inspection_duty;

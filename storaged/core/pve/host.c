@@ -15,20 +15,12 @@
 #include "core/config/traits.h"
 #include "core/guest/inventory.h"
 #include "core/job/thread.h"
-#include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
 
 #define PVE_CHECK "/usr/share/storaged/pve-check"
 #define CHECK_TIMEOUT_S 20
 #define KEEP_USEC (600 * USEC_PER_SEC)
-
-bool pve_is_added_property(const StorageConfig *s, const char *key)
-{
-        if (storage_has_sessions(s))
-                return str_eq(key, "portals") || str_ends_with(key, "username");
-        return str_eq(key, "auto-repair") || str_eq(key, "thin") || str_skip(key, "thin-");
-}
 
 static bool exists(const Core *c, const char *name)
 {
@@ -52,8 +44,12 @@ bool pve_has_package(const Core *c)
 /* Changes when the answer of pve-check may change. The caller frees it; NULL: out of memory. */
 static char *make_stamp(const Core *c)
 {
-        static const char *const names[] = { PVE_CHECK, "/usr/share/perl5/PVE/Storage/Plugin.pm",
-                                             "/usr/share/perl5/PVE/Storage.pm", "/usr/share/perl5/PVE/Storage/Custom",
+        static const char *const names[] = { PVE_CHECK,
+                                             "/usr/share/perl5/PVE/Storage/Plugin.pm",
+                                             "/usr/share/perl5/PVE/QemuServer.pm",
+                                             "/usr/share/perl5/PVE/SectionConfig.pm",
+                                             "/usr/share/perl5/PVE/Storage.pm",
+                                             "/usr/share/perl5/PVE/Storage/Custom",
                                              "/usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm" };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
@@ -71,7 +67,7 @@ static char *make_stamp(const Core *c)
 
 static int run_check(Job *j, json_object *state, struct storaged_error *err)
 {
-        static const char *const members[] = { "api", "plugin", "types", "problems", NULL };
+        static const char *const members[] = { "api", "plugin", "types", "problems", "limits", NULL };
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO(freep) char *program = NULL;
         AUTO_JSON *said = NULL;

@@ -5,6 +5,8 @@
 #include "core/job/job.h"
 
 #define PVE_INSTALL_ADVICE "install the package storaged-pve on every node"
+#define PVE_REPAIR_ADVICE "install or reinstall the package storaged-pve"
+#define PVE_UPGRADE_ADVICE "upgrade the package storaged-pve"
 
 bool pve_is_host(const Core *c);
 bool pve_has_package(const Core *c);
@@ -21,9 +23,6 @@ void pve_probe(Core *c, reply_fn fn, void *userdata);
 int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err);
 /* The same for a new group with locks, whose error says why. It does nothing on other nodes than Proxmox VE's. */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
-
-/* What only the plugin adds to Proxmox VE's schema. */
-bool pve_is_added_property(const StorageConfig *s, const char *key);
 
 /* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */
 int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err);

@@ -11,6 +11,8 @@
 #include "core/config/traits.h"
 #include "core/pve/host.h"
 #include "core/pve/manage.h"
+#include "core/pve/settings-rules.h"
+#include "core/pve/settings.h"
 #include "core/volume/managed.h"
 #include "wire/json.h"
 
@@ -104,6 +106,9 @@ void manage_on_defined(Job *j, Defining *d, bool is_written)
         if (!pve_is_host(job_get_core(j)))
                 return;
         if (is_gone && job_managed_set(j, d->id, false, &why) < 0)
+                log_warning("%s", why.text);
+        if (is_written && (is_gone || d->removed) &&
+            job_pve_settings_forget(j, d->id, is_gone ? NULL : d->removed, &why) < 0)
                 log_warning("%s", why.text);
         if (is_gone || !d->is_new || !d->sharing->locking[0])
                 return;

@@ -423,6 +423,7 @@ static int announce(Job *j, Edit *e, const StorageConfig *s, struct storaged_err
         e->defining = (Defining) { .id = e->id,
                                    .storage = s,
                                    .given = &e->pairs,
+                                   .removed = e->remove.n > 0 ? &e->remove : NULL,
                                    .sharing = &e->sharing,
                                    .is_new = e->kind == EDIT_ADD,
                                    .is_forced = e->is_forced };

@@ -22,6 +22,7 @@ struct Defining {
         const char *id;
         const StorageConfig *storage; /* as it will be; NULL: it is removed */
         const Pairs *given;           /* the properties that are set */
+        const StrList *removed;       /* the properties that are deleted; or NULL */
         Sharing *sharing;             /* all zero if nobody has asked yet */
         StrList warnings;             /* for the reply */
         bool is_new, is_forced, is_dry_run;

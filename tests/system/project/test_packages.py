@@ -66,7 +66,9 @@ class Release(unittest.TestCase):
         run("dpkg-deb", "--raw-extract", deb, self.dir / "pve")
         files = [path for path in run("find", "usr", "-type", "f", cwd=self.dir / "pve").lines if not path.startswith("usr/share/doc/")]
         modules = ["usr/share/perl5/PVE/Storage/Custom/" + name for name in glob.glob("**/*.pm", root_dir=REPO + "/pve", recursive=True)]
-        self.assertEqual(sorted(files), sorted([*modules, "usr/sbin/storaged-emergency-start", "usr/share/man/man8/storaged-emergency-start.8.gz",
+        templates = ["usr/share/pve-manager/templates/default/" + name for name in os.listdir(REPO + "/pve/templates")]
+        self.assertEqual(sorted(files), sorted([*modules, *templates, "usr/share/storaged/pve-notify",
+                                                "usr/sbin/storaged-emergency-start", "usr/share/man/man8/storaged-emergency-start.8.gz",
                                                 "usr/share/storaged/pve-apt-check", "usr/share/storaged/pve-check"]))
         self.assertIn("/etc/apt/apt.conf.d/50storaged-pve\n", (self.dir / "pve/DEBIAN/conffiles").read_text())
         self.assertIn("activate-noawait pve-api-updates\n", (self.dir / "pve/DEBIAN/triggers").read_text())

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Notices when storaged's plugin stops working on this node, as it may after an upgrade of Proxmox VE. */
+#include "core/job/duty.h"
+#include "core/problem/problem.h"
+
+/* Repeats the check of the plugin. Runs only on a node of Proxmox VE. */
+extern const Duty pve_plugin_duty;
+
+/* Sets *ret to the id of a storage that relies on the plugin, or to NULL. The caller frees it. */
+int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err);
+
+/* Reports what the last check has found. */
+void problems_of_pve_plugin(Problems *list);
