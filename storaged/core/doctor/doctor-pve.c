@@ -58,6 +58,7 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         AUTO(answers_deinit) Answers answers = { 0 };
         char id[256], action[320];
         const char *locking, *problem;
+        bool is_shared = s->is_shared;
 
         if (is_managed)
                 doctor_row(d, "ok", "MANAGED", s->id, NULL, "Proxmox VE asks storaged for its volumes");
@@ -72,10 +73,12 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
                 doctor_row(d, "warning", "CHECK_FAILED", id, NULL, "%s", answers.items[0].err.text);
         locking = json_get_string(answers.items[0].data, "locking");
         problem = json_get_string(answers.items[0].data, "host-problem");
+        is_shared |= json_get_bool(answers.items[0].data, "shared", false);
+        is_shared |= json_get_bool(answers.items[0].data, "san", false);
         if (locking && !is_managed)
                 doctor_row(d, "error", "NOT_MANAGED", id, action,
                            "it has %s locks and is not managed, so guests of Proxmox VE can't migrate", locking);
-        else if (!is_managed && json_get_bool(answers.items[0].data, "shared", false))
+        else if (!is_managed && is_shared)
                 doctor_row(d, "warning", "NOT_MANAGED", id, action,
                            "it is not managed, so nothing keeps two nodes from using the same volume");
         if (problem)

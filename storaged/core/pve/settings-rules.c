@@ -10,6 +10,8 @@
 
 bool pve_is_added_property(const StorageConfig *s, const char *key)
 {
+        if (storage_config_get(s, "subsysnqn")) /* the type nvmeof, whose `portals` is Proxmox VE's own */
+                return false;
         if (storage_has_sessions(s))
                 return str_eq(key, "portals") || str_ends_with(key, "username");
         return str_eq(key, "auto-repair") || str_eq(key, "thin") || str_skip(key, "thin-");
