@@ -122,11 +122,14 @@ sub query {
 # Sends a request that changes something, but only after storaged has shown that it answers. A storaged that hangs would
 # carry the request out when it resumes, long after the caller has given up. The reply then has the member "unsent".
 sub change {
-    my ($kind, @request) = @_;
+    my ($kind, $method, $path, %params) = @_;
     my $alive = get_unless_paused(change => $SECONDS{alive}, '/version');
 
     return { %$alive, unsent => 1 } if !$alive->{status};
-    return ask($SECONDS{$kind}, @request);
+
+    # During an upgrade, the previous storaged runs until its tasks have ended. It would refuse this parameter.
+    delete $params{guest} if ref $alive->{data} eq 'HASH' && ($alive->{data}{storaged} // '') =~ /\A0\.4\./;
+    return ask($SECONDS{$kind}, $method, $path, %params);
 }
 
 # Returns the data of a reply, or dies with its error.

@@ -43,14 +43,16 @@ my %TABLE = (
         function  => 'vm_start_nolock',
         arguments => { vmid => { at => 1, %$GUEST_ID }, config => { at => 2, named => qr/conf/, is => 'hash' } },
         purpose   => 'tells which guest an activation starts, and with which drives',
-        otherwise => 'a thin disk with werror=report or werror=ignore is refused for every task, and not only for a start',
+        otherwise => 'every task is refused a thin disk with werror=report, and a guest that reboots is not refused the disk of '
+            . 'another guest on its node',
     },
     hot_plug => {
         library   => $QEMU_SERVER,
         function  => 'vmconfig_update_disk',
         arguments => { vmid => { at => 3, %$GUEST_ID }, drive => { at => 5, named => qr/value/, is => 'text' } },
         purpose   => 'tells which drive an activation adds to a running guest',
-        otherwise => 'a thin disk with werror=report or werror=ignore is refused for every task, and not only for a hot plug',
+        otherwise => 'every task is refused a thin disk with werror=report, and a hot plug is not refused the disk of another '
+            . 'guest on its node',
     },
     ceph_configuration => {
         library   => $STORAGE,

@@ -8,7 +8,8 @@ use warnings;
 
 use Storaged::Client qw(data_of must_change try_change);
 use Storaged::Emergency;
-use Storaged::Node qw(is_daemon succeeds);
+use Storaged::Internals;
+use Storaged::Node qw(is_daemon succeeds task_object task_type);
 use Storaged::Qmeventd;
 use Storaged::ThinDrives;
 use Storaged::ThinRoom;
@@ -20,6 +21,16 @@ my %IS_UNABLE = map { $_ => 1 } 0, 500, 503, 504;
 # Returns the process that keeps another node from reclaiming the lease for as long as it lives. A daemon would keep the
 # lease for good.
 sub holding_process { return is_daemon() ? undef : $$ }
+
+# Returns the guest that is about to open the volume, if that is known. storaged then refuses another guest's disk.
+sub starting_guest {
+    return task_object() if task_type() =~ /\A(?:qm|vz)start\z/ && task_object() =~ /\A\d+\z/;
+
+    # Other tasks start guests, too, as a reboot and a rollback do.
+    my $call = Storaged::Internals::arguments_of('hot_plug') // Storaged::Internals::arguments_of('guest_start');
+
+    return $call ? $call->{vmid} : undef;
+}
 
 sub check_qcow2_on_lvm {
     my ($builtin, $storeid, $scfg, $volname) = @_;
@@ -42,6 +53,7 @@ sub activate_volume {
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,
         pid             => holding_process(),
+        guest           => starting_guest(),
         'migrated-from' => $ENV{PVE_MIGRATED_FROM} || undef,
     );
 

@@ -9,7 +9,7 @@ use warnings;
 use Exporter qw(import);
 use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
-our @EXPORT_OK = qw(is_daemon now read_text root succeeds task_type warn_in_task_log);
+our @EXPORT_OK = qw(is_daemon now read_text root succeeds task_object task_type warn_in_task_log);
 
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
 
@@ -41,6 +41,12 @@ sub is_daemon { return scalar $0 =~ /\Apve(?:daemon|statd|scheduler)\b/ }
 sub task_type {
     my ($type) = $0 =~ /\Atask UPID:(?:[^:]*:){4}([^:]+):/;
     return $type // '';
+}
+
+# Returns what that task is about, such as the id of a guest, or an empty text.
+sub task_object {
+    my ($object) = $0 =~ /\Atask UPID:(?:[^:]*:){5}([^:]+):/;
+    return $object // '';
 }
 
 # Prints a warning that Proxmox VE also counts, so that the task list shows the task as ended with warnings.

@@ -12,6 +12,7 @@ import tempfile
 import threading
 import unittest
 from http.server import BaseHTTPRequestHandler
+from unittest import mock
 from urllib.parse import parse_qsl, urlsplit
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import pveplugin
@@ -186,6 +187,16 @@ class ChangedInternals(Release):
         self.assertEqual(self.call("activate_volumes", [THIN]).error, "")
         self.install_qemu_server(vm_start_nolock=None)
         self.assertIn("has werror=report", self.call("activate_volumes", [THIN]).error)
+
+    def test_storaged_is_told_which_guest_starts_unless_it_is_too_old(self):
+        for version, guests in ("0.5.0", ["101", "102", "103", None]), ("0.4.0", [None] * 4):
+            self.server.changes.clear()
+            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
+                self.call("vm_start_nolock", 101, {"scsi0": THIN})
+                self.call("vmconfig_update_disk", {}, 1, 102, "scsi1", THIN)
+                self.call("activate_volumes", [THIN], PVE_PROGRAM="task UPID:n1:1:2:3:vzstart:103:root@pam:")
+                self.call("activate_volumes", [THIN])
+            self.assertEqual([params.get("guest") for _, params in self.server.changes], guests)
 
     def test_a_signature_counts_like_an_assignment(self):
         self.install_qemu_server()
