@@ -32,7 +32,8 @@ class Loading(DaemonTest):
     def test_it_loads_without_a_warning_and_is_in_place(self):
         self.assertEqual(perl("").err, "")
         found = run(REPO + "/pve/pve-check").json
-        self.assertEqual((found["plugin"], found["problems"] + found["limits"], set(found["types"].values())), (self.d.get("/version")["version"], [], {1}))
+        self.assertEqual((found["plugin"], set(found["types"].values())), (self.d.get("/version")["version"], {1}))
+        self.assertEqual(found["problems"] + found["limits"], [])
 
     def test_multipath_and_auto_repair_survive_a_rewrite(self):
         text = "multipath: san\n\tcontent images\n\nrbd: pool\n\tauto-repair 0\n\tpool kube\n\nlvm: ibm\n\tvgname ibm\n\tbase san:36005076\n"

@@ -205,7 +205,8 @@ class ChangedInternals(Release):
             self.assertEqual(len(self.check()["limits"]), limits)
 
     def test_a_method_with_other_arguments_is_refused_only_on_a_managed_storage(self):
-        script = """for my $id (qw(ibm other)) { print eval { PVE::Storage::Plugin->lookup('lvm')->deactivate_volume({}, $id, 'vm-100-disk-0') } // $@ }"""
+        script = """for my $id (qw(ibm other)) {
+            print eval { PVE::Storage::Plugin->lookup('lvm')->deactivate_volume({}, $id, 'vm-100-disk-0') } // $@ }"""
         self.assertRegex(self.perl("-MPVE::Storage", "-e", script).out, "^can't use managed storage 'ibm'.*has other arguments.*\n1$")
 
 
@@ -241,7 +242,8 @@ class Check(Release):
 BASE = ("bwlimit content create-base-path create-subdirs disable format max-protected-backups mkdir nodes path preallocation prune-backups "
         "shared").split()
 TYPES = {"dir": [], "nfs": ["server"], "cifs": ["share"], "lvm": ["vgname"], "rbd": ["username"], "iscsi": ["portal"], "zfs": ["blocksize"]}
-ADDED = {"lvm": ["thin", "thin-step"], "rbd": ["auto-repair"], "iscsi": ["portals", "username"], "zfs": ["portals"], "glusterfs": ["server", "volume"]}
+ADDED = {"lvm": ["thin", "thin-step"], "rbd": ["auto-repair"], "iscsi": ["portals", "username"], "zfs": ["portals"],
+         "glusterfs": ["server", "volume"]}
 
 
 class Loading(Release):
