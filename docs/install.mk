@@ -58,7 +58,7 @@ endif
 	$(foreach p,$(INSTALLED_PLUGINS),install -D -m 0644 plugins/$(p)/$(p).7 $(DESTDIR)$(mandir)/man7/storaged-$(p).7 &&) true
 	$(if $(MAN7),install -D -m 0644 -t $(DESTDIR)$(mandir)/man7 $(MAN7))
 	$(if $(MAN8),install -D -m 0644 -t $(DESTDIR)$(mandir)/man8 $(MAN8))
-	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/overview.svg
+	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged NEWS docs/*.md docs/*.svg
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/web docs/web/*.png
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/decisions docs/decisions/*.md
 	install -D -m 0644 -t $(DESTDIR)$(prefix)/share/doc/storaged/internals docs/internals/*.md

@@ -22,9 +22,9 @@ SLOW = 1800
 
 
 def blocks(section, page="docs/install.md"):
-    """The code blocks of a section."""
+    """The code blocks of a section, up to the next heading of any level."""
     with open(os.path.join(REPO, page), encoding="utf-8") as f:
-        text = f.read().split(f"\n## {section}\n")[1].split("\n## ")[0]
+        text = f.read().split(f"## {section}\n")[1].split("\n##")[0]
     return re.findall(r"^```\w*\n(.*?)^```", text, re.M | re.S)
 
 
@@ -167,7 +167,7 @@ class OverMakeInstall(InstallCase):
         self.assertIn("lvm.so belongs to no package", systemd.install(self.lab, 1, DEBS, "storaged", "storaged-pvesm"))
         last = writer.end()
         self.assertEqual(self.data("version")["version"], debs.version())
-        self.sh(blocks("Beside libvirt")[0])
+        self.sh(blocks("1. Install storaged and the hook")[1])
         self.sh("test ! -L /etc/libvirt/hooks/qemu.d/storaged && test -z \"$(dpkg --verify storaged-libvirt)\"")
         hook = "echo invalid | /etc/libvirt/hooks/qemu.d/storaged guest prepare begin -"
         self.assertIn("storaged: guest", self.refused(hook))
@@ -247,7 +247,7 @@ class BesideProxmox(InstallCase):
             self.stand_in(name, files, relations)
         self.sh("dpkg --install /share/*.deb")
         before = self.installed()
-        self.sh(blocks("Beside Proxmox VE")[0])
+        self.sh(blocks("1. Install storaged and the plugin")[0])
         served = {t["type"] for t in self.data("schema")["types"] if t["plugin"]}
         self.assertLessEqual({"dir", "nfs", "lvm", "lvmthin", "rbd", "cephfs"}, served)
         self.sh("apt-get install -y ./storaged-clusterfs_*.deb; systemctl start clusterfs")
@@ -270,7 +270,8 @@ class ThreeNodes(InstallCase):
         cluster.on_all((1, 2, 3), lambda n: self.sh(script, n))
 
     def new_cluster(self):
-        install, commands, check, _ = blocks("Three nodes from nothing")
+        install, _hook = blocks("1. Install storaged and the hook")
+        commands, check = blocks("2. Create the cluster")
         self.everywhere(install + "systemctl enable --now corosync")
         self.assertEqual(self.unit("clusterfs", "UnitFileState"), "disabled")
         create, second, third = (line.split("#")[0] for line in commands.replace("10.0.0.", "10.77.1.").splitlines())
@@ -284,8 +285,8 @@ class ThreeNodes(InstallCase):
         self.sh(check)
 
     def nfs(self):
-        self.sh(blocks("Three nodes from nothing")[3].replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
-        self.sh(blocks("Beside libvirt")[1])
+        self.sh(blocks("An NFS export")[0].replace("10.0.0.9", "10.77.1.254").replace("/vm ", "/vm1 "))
+        self.sh(blocks("4. Give a guest a disk")[0])
         self.assertEqual(self.volumes("filer", 3), ["filer:100/vm-100-disk-0.raw"])
 
     def volume_group(self):
