@@ -25,6 +25,13 @@ step_1() {{ fault path-down 1 2; on 1 {ARRAY_ANSWERS.format(1)}; fault path-up 1
 """
 
 
+def readme_commands():
+    """The commands that the README quotes from the demo, with their prompts."""
+    commands = re.findall(r"^n\d# .*", Path(REPO, "README.md").read_text(encoding="utf-8"), re.M)
+    assert "n1# pvesm add lvm ibm --vgname ibm" in commands, commands
+    return commands
+
+
 class Demo(unittest.TestCase):
     @unittest.skipIf(machine.missing(), machine.missing())
     def test_the_story_ends_in_a_login(self):
@@ -38,7 +45,12 @@ class Demo(unittest.TestCase):
             self.assertEqual(json.load(answer)["data"]["username"], user)
         self.assertLess(out.index(f"address   {address}"), out.index("pvesm add lvm ibm"))
         self.assertLess(out[:out.index(address)].count("\n"), 40)
-        run(f"{REPO}/tools/demo", "--chapter", "60-separate", env=dict(os.environ, DEMO_LAB=name), timeout=3000)
+        self.assertNotRegex(out, "dlm|sanlock|migrate prepare")
+        self.assertEqual([line for line in readme_commands() if line not in out.splitlines()], [])
+
+        listed = run(f"{REPO}/tools/demo", "--help").out
+        for chapter in re.findall(r"^    (\d\d-\S+)", listed, re.M):  # the first one boots a new lab, because node 3 has left
+            run(f"{REPO}/tools/demo", "--chapter", chapter, env=dict(os.environ, DEMO_LAB=name), timeout=3000)
 
     @unittest.skipIf(machine.missing(), machine.missing())
     def test_a_failed_chapter_ends_no_other_and_leaves_no_cable_pulled(self):
@@ -48,6 +60,8 @@ class Demo(unittest.TestCase):
         (top / "tests/lab").mkdir(parents=True)
         (top / "tests/lab/rootfs").symlink_to(top / "tools/deps")
         (top / "Makefile").write_text("all web:\n")
+        (top / "build").mkdir()
+        (top / "build/storaged").touch()  # a clone that was built before
         (top / "tools/deps").write_text("#!/bin/sh\n")
         with open(top / "tools/demo.d/lib", "a", encoding="ascii") as f:
             f.write(f'LAB_UP="--nodes 1 --luns 1 --lock none"\nlab() {{ {REPO}/tests/lab/lab --name {name} "$@"; }}\n')
@@ -56,8 +70,13 @@ class Demo(unittest.TestCase):
         self.addCleanup(run, f"{REPO}/tests/lab/lab", "--name", name, "down", timeout=300)
         r = run(top / "tools/demo", check=False, timeout=1200)
         self.assertEqual((r.rc, re.findall("Chapters that failed: (.*) ==", r.out)), (1, ["20-lvm"]), r)
-        self.assertRegex(r.out, r"(?s)20-lvm has failed.*Chapter 21-.* bytes from .*Chapter 55-.* bytes from .*password +\w+\n$")
+        self.assertRegex(r.out, r"(?s)20-lvm has failed.*Chapter 25-.* bytes from .*Chapter 60-.* bytes from .*password +\w+\n$")
         self.assertTrue((top / "cleaned").exists())
+
+    def test_an_unknown_chapter_is_refused(self):
+        for name in "99-nosuch", "lib", "../demo":
+            r = run(f"{REPO}/tools/demo", "--chapter", name, check=False)
+            self.assertEqual((r.rc, r.out, r.err), (2, "", f"tools/demo: there is no chapter '{name}'; tools/demo --help lists them\n"))
 
     @needs_root()
     def test_on_one_machine(self):
