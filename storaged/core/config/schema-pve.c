@@ -265,8 +265,8 @@ static const char *const stepsize_values[] = { "1", "2", "4", "8", "16", "32", N
 const struct storaged_property pve_properties[] = {
         P("authsupported", STRING, .description = "Authentication methods of the Ceph cluster. Kept for old files."),
         P("base", STRING, .format = "volume-id",
-          .description = "A volume of an iSCSI storage that holds the volume group. It is attached before the volume "
-                         "group is used; the volume group is created on it if it does not exist."),
+          .description = "The LUN that holds the volume group, as STORAGE:WWID of an iSCSI or multipath storage. "
+                         "The volume group must already exist on that LUN."),
         P("blocksize", STRING, .format = "storage-zfs-blocksize", .description = "Block size of new ZFS volumes."),
         P("bwlimit", STRING, .format = "bwlimit",
           .description = "Bandwidth limits in KiB/s: clone, default, migration, move, restore."),
