@@ -77,12 +77,14 @@ sub activate_logical_volumes {
     my ($vgname, $name) = @_;
     my %seen;
 
+    local $ENV{LVM_SUPPRESS_FD_WARNINGS} = 1;
     while (defined $name && !$seen{$name}++) {
         my ($volume) = "$vgname/$name" =~ m{\A(\w[\w.+-]*/\w[\w.+-]*)\z}a or die "invalid logical volume '$vgname/$name'\n";
         my $mode = $name =~ /\A(?:snap_)?base-/ ? 'sy' : 'ey'; # other nodes read a template, too
 
+        # A device that was left active may have an outdated size. A template stays active: other guests may have it open.
+        output_of('/sbin/lvchange', '--activate', 'n', $volume) if $mode eq 'ey' && -e "/dev/$volume";
         output_of('/sbin/lvchange', '--ignoreactivationskip', '--activate', $mode, $volume);
-        output_of('/sbin/lvchange', '--ignoreactivationskip', '--refresh', $volume); # another node may have extended it
         last if $name !~ /\.qcow2\z/;
         my $info = JSON::decode_json(output_of(qw(/usr/bin/qemu-img info --force-share -f qcow2 --output json), "/dev/$volume"));
 

@@ -485,6 +485,22 @@ class Proxmox(RoomCase):
         self.pve(("vdisk_alloc", "ibm", self.vmid, "raw", self.name, 8192))
         self.sh(f"test -b /dev/ibm/{self.name}")
 
+    def test_an_emergency_start_activates_a_linked_clone_with_its_snapshot(self):
+        self.sh(f"pvesm alloc ibm {self.vmid} '' 1G")
+        self.io(self.thin, "write -P 5 0 1M")
+        template, guest = f"ibm:base-{self.vmid}-disk-0.qcow2", self.vmid + 5000
+        clone, conf = f"{template}/vm-{guest}-disk-0.qcow2", f"/etc/pve/nodes/n1/qemu-server/{guest}.conf"
+        self.sh(f"pvesm template {self.thin} && pvesm clone {template} {guest} && pvesm snapshot add {clone} one")
+        start = shlex.join(pveplugin.command(("activate_volumes", [clone]), top="/share/plugin"))
+        qm = f'#!/bin/sh\nif [ "$1" = start ]; then {start}; else echo running; fi'
+        self.sh(f"mkdir -p /run/bin $(dirname {conf}); echo scsi0: {clone} > {conf}; printf %s {shlex.quote(qm)} > /run/bin/qm; chmod +x /run/bin/qm")
+        self.addCleanup(self.sh, f"rm -r {conf} /run/storaged-pve; pvesm deactivate {clone}; pvesm free {clone} && pvesm free {template}")
+        self.addCleanup(self.restart, 1)
+        self.sh("pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
+        for _ in "inactive", "left active":
+            self.assertEqual(pveplugin.outcomes(self.sh(f"PATH=/run/bin:$PATH /share/plugin/pve/storaged-emergency-start {guest}"))[0].error, "")
+            self.sh(f"qemu-io -f qcow2 -c 'read -P 5 0 1M' /dev/ibm/vm-{guest}-disk-0.qcow2")
+
     def test_empty_disks_borrow_nothing(self):
         self.job(512, ("vmconfig_update_disk", {}, 1, self.vmid, "scsi1", self.thin),
                  ("run_job", f"test $(blockdev --getsize64 {self.device}) = {32 * MIB}"))
