@@ -228,6 +228,11 @@ class Check(Release):
                             ("*PVE::Storage::Plugin::parse_volname = sub { 'import' }", "own activate_volume is called")):
             self.assertRegex(self.check(change)["problems"][0], f"can't activate a volume like .* of type 'cifs' through storaged: .*{why}")
 
+    def test_a_chain_that_can_t_be_read_is_a_problem(self):
+        found = self.check("*PVE::Storage::volume_snapshot_info = "
+                           "sub { PVE::Storage::Plugin->lookup('lvm')->volume_snapshot_info('storaged-check') }")
+        self.assertRegex(*found["problems"], "a guest on a thin disk can't start.*other arguments")
+
     def test_a_migration_that_does_not_name_its_source_is_a_problem(self):
         self.install_qemu_server()
         self.write("lib/PVE/QemuServer.pm", qemu_server_sources()["PVE/QemuServer.pm"].replace("MIGRATED", "CAME"))
