@@ -14,7 +14,10 @@ use File::Path qw(make_path);
 use JSON ();
 
 use Storaged::GuestConfig;
-use Storaged::Node qw(root warn_in_task_log);
+use Storaged::Node qw(read_text root warn_in_task_log);
+
+# storaged's tags that a logical volume has at rest. Any other one stands for a change that storaged has to finish.
+my %IS_TAG_AT_REST = map { ("storaged-$_" => 1) } qw(clone-of loose size snapshot snapshot-of template thin);
 
 sub folder { return root() . '/run/storaged-pve' }
 
@@ -71,6 +74,30 @@ sub output_of {
     return $output;
 }
 
+# Refuses a volume that storaged was moving or rolling back. storaged would finish that later, and lose the guest's writes.
+sub check_marks {
+    my ($storeid, $volname) = @_;
+
+    for my $path (bsd_glob(root() . '/{etc/pve/priv,var/lib}/storaged/marks/*.json')) {
+        local $@ = undef;
+        my $mark = eval { JSON::decode_json(read_text($path)) } // die "can't start without storaged: '$path' is damaged\n";
+
+        next if !Storaged::GuestConfig::lines_with_volume($mark->{volume} // '', $storeid, $volname);
+        die "can't start without storaged: '$storeid:$volname' is marked as $mark->{state}, and only storaged can finish that\n";
+    }
+    return;
+}
+
+# Refuses a logical volume whose change was interrupted, for the same reason.
+sub check_tags {
+    my ($volume) = @_;
+    my @tags = output_of(qw(/sbin/lvs --noheadings --options lv_tags), $volume) =~ /[\s,](storaged-[\w-]+)/g;
+    my ($tag) = grep { !$IS_TAG_AT_REST{$_} } @tags or return;
+
+    die "can't start without storaged: a change of logical volume '$volume' was interrupted ($tag), "
+        . "and only storaged can finish it\n";
+}
+
 # Activates a logical volume, and the images that it is based on. Proxmox VE's own code would skip a thin disk, which
 # has LVM's activation-skip flag, and it does not know templates on LVM. Nothing here changes the group's metadata.
 sub activate_logical_volumes {
@@ -81,6 +108,8 @@ sub activate_logical_volumes {
     while (defined $name && !$seen{$name}++) {
         my ($volume) = "$vgname/$name" =~ m{\A(\w[\w.+-]*/\w[\w.+-]*)\z}a or die "invalid logical volume '$vgname/$name'\n";
         my $mode = $name =~ /\A(?:snap_)?base-/ ? 'sy' : 'ey'; # other nodes read a template, too
+
+        check_tags($volume);
 
         # A device that was left active may have an outdated size. A template stays active: other guests may have it open.
         output_of('/sbin/lvchange', '--activate', 'n', $volume) if $mode eq 'ey' && -e "/dev/$volume";
@@ -97,6 +126,7 @@ sub activate_logical_volumes {
 sub activate_volume {
     my ($why, $builtin, $storeid, $scfg, $volname, @more) = @_;
 
+    check_marks($storeid, $volname);
     warn_in_task_log("emergency start: '$storeid:$volname' is activated without a lease, because $why");
     close create_file(unleased => $storeid);
     return $builtin->activate_volume($storeid, $scfg, $volname, @more) if !$scfg->{vgname};

@@ -497,8 +497,12 @@ class Proxmox(RoomCase):
         self.addCleanup(self.sh, f"rm -r {conf} /run/storaged-pve; pvesm deactivate {clone}; pvesm free {clone} && pvesm free {template}")
         self.addCleanup(self.restart, 1)
         self.sh("pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true")
+        command = f"PATH=/run/bin:$PATH /share/plugin/pve/storaged-emergency-start {guest}"
+        self.sh(f"lvchange --addtag storaged-rollback ibm/vm-{guest}-disk-0.qcow2")
+        self.assertIn("was interrupted", pveplugin.outcomes(self.sh(command))[0].error)
+        self.sh(f"lvchange --deltag storaged-rollback ibm/vm-{guest}-disk-0.qcow2")
         for _ in "inactive", "left active":
-            self.assertEqual(pveplugin.outcomes(self.sh(f"PATH=/run/bin:$PATH /share/plugin/pve/storaged-emergency-start {guest}"))[0].error, "")
+            self.assertEqual(pveplugin.outcomes(self.sh(command))[0].error, "")
             self.sh(f"qemu-io -f qcow2 -c 'read -P 5 0 1M' /dev/ibm/vm-{guest}-disk-0.qcow2")
 
     def test_empty_disks_borrow_nothing(self):

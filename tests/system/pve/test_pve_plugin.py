@@ -452,6 +452,16 @@ class Plugin(DaemonTest):
         for wrong, message in (102, "there is no guest 102"), ("100; true", "usage:"):
             self.assertIn(message, self.emergency_start(wrong)[0].err)
 
+    def test_an_emergency_start_refuses_a_disk_that_was_being_moved(self):
+        write_conf(self.d, 100, f"scsi0: {self.disk}\n")
+        self.d.stop()
+        mark = pathlib.Path(self.root, "etc/pve/priv/storaged/marks", self.disk.replace(":", "%3A").replace("/", "%2F") + ".json")
+        mark.parent.mkdir(exist_ok=True)
+        mark.write_text(json.dumps({"volume": self.disk, "state": "moved", "from": self.disk, "node": "n1", "id": "1"}))
+        (start,) = self.emergency_start(100, self.disk)[1]
+        self.assertIn("is marked as moved", start.error)
+        self.assertNotIn("activate_volume", start.builtin)
+
     def test_an_emergency_start_takes_and_obeys_leases_if_storaged_answers(self):
         write_conf(self.d, 100, f"scsi0: {self.disk}\n")
         (start,) = self.emergency_start(100, self.disk)[1]
