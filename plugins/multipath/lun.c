@@ -174,7 +174,7 @@ static json_object *path_to_json(const Lun *l, const DiskPath *p, int sys)
         return o;
 }
 
-/* The LUN also gets the first of their groups as its own, which is all that nodes of 0.2.0 check. */
+/* The LUN also gets the first of their groups as its own. */
 static void add_partitions(json_object *o, const Content *c)
 {
         json_object *rows = json_object_new_array();

@@ -482,12 +482,6 @@ void request_on_passed_on(void *userdata, int status, const char *body, size_t l
                 request_fail(r, -EIO, err);
                 return;
         }
-        if (caller_is_unknown_there(r, body, len)) {
-                request_fail_status(r, 403, NULL,
-                                    "node '%s' runs a release of storaged that only serves root@pam: upgrade it",
-                                    r->to_node);
-                return;
-        }
         if (status == 200 && params_get_bool(&r->params, "download", false)) {
                 request_reply_log_file(r, body, len); /* the other node's headers are not forwarded */
                 return;

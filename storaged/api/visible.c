@@ -105,8 +105,8 @@ static bool shows_problem(const Request *r, json_object *row)
 /* Everybody is affected by these, and learns of them from refusals anyway. */
 static bool shows_common_problem(const Request *r, json_object *row)
 {
-        static const char *const codes[] = { "NO_QUORUM",         "NODE_OFFLINE",     "NODE_FENCED",
-                                             "NODE_STILL_FENCED", "FENCE_INCOMPLETE", NULL };
+        static const char *const codes[] = { "NO_QUORUM",        "NODE_OFFLINE", "NODE_FENCED", "NODE_STILL_FENCED",
+                                             "FENCE_INCOMPLETE", "NODE_TOO_OLD", NULL };
 
         for (const char *const *code = codes; *code; code++)
                 if (str_eq(*code, json_get_string(row, "code")))

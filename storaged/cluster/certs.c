@@ -2,12 +2,12 @@
 /*
  * The files with the certificates.
  *
- * The previous release kept the keys of all nodes in the shared directory (nodes/<node>.key), so every node that was
+ * Release 0.1.0 kept the keys of all nodes in the shared directory (nodes/<node>.key), so every node that was
  * ever a member has a copy. If a node's key is there, its daemon is of that release, or was until a moment ago. Such a
  * node gets its own key in two steps, so that the others know the new key before the old one is withdrawn.
  *
  * A new authority is made when there are files of a node that is no longer a member, and when the last key leaves the
- * shared directory. It is never made while a daemon of the previous release is a member: that reads the authority only
+ * shared directory. It is never made while a daemon of release 0.1.0 is a member: that reads the authority only
  * at its start and would be cut off.
  *
  * Keys are written before their certificates, so every certificate has its key.
@@ -31,13 +31,13 @@
 
 typedef struct Files {
         char *nodes, *ca_key, *ca, *cert;
-        char *shared_key;      /* where the previous release keeps this node's key */
+        char *shared_key;      /* where release 0.1.0 keeps this node's key */
         char *next_key, *both; /* while this node changes its key: the new one; the ids of the old and the new one */
 } Files;
 
 /* Which nodes have files. */
 typedef struct Survey {
-        StrList previous; /* other members whose keys are there: their daemons are of the previous release */
+        StrList previous; /* other members whose keys are there: their daemons are of release 0.1.0 */
         StrList left;     /* files of nodes that are no longer members */
         StrList certs;    /* certificates of the other members */
 } Survey;
@@ -378,7 +378,7 @@ int certs_replace_authority(const CertsPlace *p, const Fence *fence, struct stor
         if (r >= 0)
                 r = survey(&s, &f, p, err);
         if (r >= 0 && s.previous.n > 0)
-                return error_set(err, -EBUSY, "node '%s' runs the previous release: upgrade storaged there",
+                return error_set(err, -EBUSY, "node '%s' runs release 0.1.0: upgrade storaged there",
                                  s.previous.items[0]);
         if (r >= 0)
                 r = remove_file(f.ca_key, fence, err);

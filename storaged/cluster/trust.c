@@ -4,7 +4,7 @@
  * can write. So a removed node can't impersonate another one, even though it has a copy of the authority's key: it can
  * sign a certificate in the name of another node, but does not have that node's key.
  *
- * The signature of the authority counts only for nodes of the previous release. Their keys are in the shared directory
+ * The signature of the authority counts only for nodes of release 0.1.0. Their keys are in the shared directory
  * (cluster/certs.c), and for up to a day they may present a certificate that is no longer there.
  *
  * The files are checked every time, and read if they have changed. If the file system does not answer, or the file of a
@@ -182,7 +182,7 @@ static bool has_announced_key(const Trust *t, gnutls_x509_crt_t cert, const char
         return memcmp(ids, shown, sizeof(shown)) == 0 || memcmp(ids + sizeof(shown), shown, sizeof(shown)) == 0;
 }
 
-/* True for a daemon of the previous release, or one that is about to get its own key. */
+/* True for a daemon of release 0.1.0, or one that is about to get its own key. */
 static bool is_signed_for_previous(const Trust *t, gnutls_x509_crt_t cert, const char *node)
 {
         AUTO(freep) char *key = NULL, *path = NULL, *pem = NULL;

@@ -75,6 +75,7 @@
 #include "core/nodes/https-cert.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/links.h"
+#include "core/nodes/releases.h"
 #include "core/nodes/running.h"
 #include "core/nodes/stream.h"
 #include "core/pve/claim-idle.h"
@@ -167,6 +168,7 @@ static const Duty *const duties[] = {
         &resume_duty,           /* core/guest/resume.c */
         &ceph_keyrings_duty,    /* core/ceph/keyrings.c */
         &ceph_login_duty,       /* core/guest/ceph-login.c */
+        &releases_duty,         /* core/nodes/releases.c */
         &running_records_duty,  /* core/nodes/running.c */
         &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,

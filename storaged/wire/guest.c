@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * In JSON, "needs" has everything. "disks", "volumes" and "open" are views of it, and are all that 0.2.0 sends and
- * reads. The processes that talk to guests (storaged/helpers/guest) answer in the same form.
+ * In JSON, "needs" has everything. "disks", "volumes" and "open" are views of it, and are all that the journals of
+ * 0.2.0 have. The processes that talk to guests (storaged/helpers/guest) answer in the same form.
  */
 #include "wire/guest.h"
 

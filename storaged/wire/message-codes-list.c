@@ -164,7 +164,8 @@ const MessageCode message_codes[] = {
         { "NODE_NOT_CONNECTED", "can't connect to node '{node}': it is offline" },
         { "NODE_SILENT",
           "node '{node}' does not answer: check that storaged runs there and that its port {port} is reachable" },
-        { "NODE_TOO_OLD", "node '{node}' runs an older storaged, which can't try a storage" },
+        { "NODE_TOO_OLD", "node '{node}' runs storaged {version}, which is too old for this cluster: upgrade it to "
+                          "{previous} or newer" },
         { "NO_QUORUM", "no quorum: node '{node}' reaches {count} of {total} nodes of the cluster, itself included; "
                        "nothing was changed, it works again when the majority is back" },
         { "NO_COROSYNC",

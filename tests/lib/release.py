@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Nodes of a cluster that run the programs of the first release, and are upgraded while the others go on."""
+"""Nodes of a cluster that run the programs of an older release, and are upgraded while the others go on."""
 import os
 import subprocess
 import unittest
@@ -10,6 +10,11 @@ from harness import BUILD, DEADLINE, REPO, Daemon, die_with_parent, wait_until
 
 def first_release(*more):
     return release("first", *more)
+
+
+def previous_release(*more):
+    """The only other release that a cluster may run."""
+    return release("0.4.0", *more)
 
 
 def release(name, *more):
@@ -37,7 +42,7 @@ class ReleaseNode(FsNode):
         with open(os.path.join(self.root, "clusterfs.log"), "ab") as log:
             self.fs = subprocess.Popen([*self.in_network(), *argv], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                        preexec_fn=die_with_parent)
-        wait_until(self.is_mounted, f"{self.name}: clusterfs of the first release is mounted")
+        wait_until(self.is_mounted, f"{self.name}: clusterfs of the older release is mounted")
 
     def start(self, *args, env=None, wrapper=(), deadline=DEADLINE):
         self.d = Daemon(self.root, args=args, wrapper=[*self.in_network(), *wrapper], node=self.name, env=env, deadline=deadline,

@@ -125,9 +125,9 @@ def dead_mount(w, step, hold):
             "{ sleep infinity & echo $! > /run/dead-mount.pid; }", shown=f"# {folder} hangs")
 
 
-@fault(quiet, on_files, lambda w, step: f"old{w.node_of(step)}" not in w.history.options, weight=0.3)
+@fault(quiet, on_files, weight=0.3)
 def stall(w, step, hold):
-    """The storage answers late on one node. A start that begins meanwhile must wait for it, which 0.3.0 does not."""
+    """The storage answers late on one node. A start that begins meanwhile must wait for it."""
     @contextlib.contextmanager
     def stalled(storage):
         folder = f"{w.site.top}/{storage}"
@@ -155,9 +155,9 @@ def wrong_clock(w, step, hold):
     restart_storaged(w, n, f"CLOCK=:$KIT/clock.so CLOCK_WRONG_BY={w.put('clock', '7200')}")
 
 
-@fault(with_ha, is_new, lambda w, step: not any(word.startswith("old") for word in w.history.options), words="", owners=LIBVIRT)
+@fault(with_ha, is_new, words="", owners=LIBVIRT)
 def typo(w, step, hold):
-    """In HA's list of resources. A manager of 0.3.0 then deletes the guest's definition, and a history can't choose the manager."""
+    """In HA's list of resources."""
     def replace(old, new):
         w.wait_quorum(w.healthy())
         w.sh(w.healthy(), f"f=/etc/pve/ha/resources.cfg; sed 's/^{old}/{new}/' $f > $f.tmp && mv $f.tmp $f")
@@ -195,12 +195,7 @@ def take_over(w, step, hold):
     take_disks(w, w.healthy(), w.sick)
 
 
-def is_published(w, step):
-    """0.3.0 neither publishes the definitions of guests outside HA, nor has the command that recovers them."""
-    return not {f"old{w.sick}", f"old{w.healthy()}"} & set(w.history.options)
-
-
-@fault(is_off, unlocked, without_ha, is_stranded, is_published, words="", owners=LIBVIRT, weight=0, routes=("POST /status/recover",))
+@fault(is_off, unlocked, without_ha, is_stranded, words="", owners=LIBVIRT, weight=0, routes=("POST /status/recover",))
 def recover(w, step, hold):
     take_disks(w, w.healthy(), w.sick)
     w.sh(w.healthy(), f"pvesm guest recover {w.guest.name}")

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import sys
+import types
 import unittest
 from pathlib import Path
 
@@ -99,6 +100,22 @@ class Model(unittest.TestCase):
 
 class Histories(unittest.TestCase):
     pairs = generate.pairs(1)
+
+    def test_only_a_fault_that_the_previous_release_has_alone_is_excused(self):
+        def outcome(history, check):
+            return types.SimpleNamespace(played=history, check=check, failure=check, discard=lambda: None)
+
+        def is_excused(world, check, all_old, all_new):
+            def play(history):
+                return outcome(history, {("ha", "old1", "old2", "old3"): all_old, ("ha",): all_new}[history.options])
+            return known.is_fault_of_previous_release(outcome(History.parse(f"libvirt raw ha {world}: start"), check), play)
+
+        self.assertTrue(is_excused("old2", "one-writer", "one-writer", ""))
+        self.assertFalse(is_excused("old2", "one-writer", "", ""), "only the mixture fails")
+        self.assertFalse(is_excused("old2", "one-writer", "no-hang", ""), "the previous release fails in another way")
+        self.assertFalse(is_excused("old2", "one-writer", "one-writer", "one-writer"), "this release has the fault, too")
+        self.assertFalse(is_excused("old2", "harness", "harness", ""))
+        self.assertFalse(is_excused("", "one-writer", "one-writer", ""))
 
     def test_the_first_pairs_have_each_verb_hold_place_and_world(self):
         text = "\n".join(map(str, self.pairs[:50]))

@@ -21,7 +21,7 @@ WITHOUT_A_PAGE = {
         "POST /cluster/config/admit/{}", "POST /cluster/config/nodes/{}", "POST /nodes/{}/guests/hook", "POST /storage/{}/announce"],
     "a page reaches the same end by another route": [
         "PUT /pools/{}", "DELETE /pools/{}", "POST /cluster/vgs", "POST /cluster/ha/resources/{}/stop", f"POST {STORAGE}/partial",
-        "DELETE /cluster/multipath/{}"],
+        f"POST {STORAGE}/upload", "DELETE /cluster/multipath/{}"],
     "it takes a socket or a file on the node, or SSH to another machine": [
         f"POST {STORAGE}/export", f"POST {STORAGE}/import", "POST /cluster/config/qdevice", "POST /cluster/config/qdevice/request",
         "POST /nodes/{}/qemu/{}/export"],
@@ -46,7 +46,7 @@ COMPUTED = {
     f"POST {STORAGE}/download-url": ("storage/upload-dialog.tsx", "/download-url`"),
     f"DELETE {STORAGE}/content/{{}}": ("storage/remove-volume.tsx", "'DELETE'"),
     f"PUT {STORAGE}/partial": ("storage/uploads.ts", "method: 'PUT'"),
-    **{f"POST {STORAGE}/{name}": ("storage/uploads.ts", f"/{name}`") for name in ("upload", "partial-rest")},
+    f"POST {STORAGE}/partial-rest": ("storage/uploads.ts", "/partial-rest`"),
     **{f"{method} /cluster/fence/{{}}": ("node/fencing.tsx", f"'{method}'") for method in ("POST", "DELETE")},
     **{f"{method} /cluster/luns/{{}}": ("san/lun-actions.tsx", f"startJob('{method}'") for method in ("PUT", "DELETE")},
     **{f"POST /cluster/separate/{{}}/{step}": ("separate/next-step.tsx", "/${command}`") for step in ("move", "detach", "verify")},

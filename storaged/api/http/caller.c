@@ -15,9 +15,7 @@
 #include "core/nodes/links.h"
 #include "wire/network.h"
 
-#define ROOT "root@pam"
 #define USER_MAX 255u
-#define PREVIOUS_REFUSAL "by their certificate, for root@pam\"}" /* how the answer of release 0.1 ends */
 
 typedef struct Name {
         StrMapEntry entry;
@@ -174,11 +172,4 @@ bool caller_admit(Request *r)
         else if (!r->user)
                 request_fail_status(r, 403, NULL, "Permission check failed: only root may use storaged");
         return !r->is_done;
-}
-
-bool caller_is_unknown_there(const Request *r, const char *body, size_t len)
-{
-        size_t n = strlen(PREVIOUS_REFUSAL);
-
-        return !str_eq(r->user, ROOT) && len >= n && memcmp(body + len - n, PREVIOUS_REFUSAL, n) == 0;
 }

@@ -7,5 +7,3 @@
 bool caller_admit(Request *r);
 /* For an answer that lasts: false once its ticket has expired, or its token or user was revoked. */
 bool caller_is_still_valid(Request *r);
-/* True if this answer to a forwarded request comes from a node whose release has no users. */
-bool caller_is_unknown_there(const Request *r, const char *body, size_t len);

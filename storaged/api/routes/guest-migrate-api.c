@@ -127,8 +127,7 @@ static const ParamSpec one_params[] = {
         { .name = "force",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_ROOT,
-          .description =
-                  "Also if it uses devices of its node, or the target is too old to compare local backing files." },
+          .description = "Also if it uses devices of its node." },
         { .name = "with-conntrack-state", .type = PARAM_BOOLEAN, .description = "Has no effect." },
         { .name = "targetstorage", .description = "Is refused: a disk stays on the storage of the same id." },
         { 0 },

@@ -11,10 +11,10 @@
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/everywhere.h"
+#include "core/nodes/releases.h"
 #include "core/storage/preflight.h"
 #include "core/storage/proof.h"
 #include "core/storage/sharing.h"
-#include "core/volume/lock.h"
 #include "wire/json.h"
 
 #define CLOCK_WARNING_SEC 1.0
@@ -47,7 +47,7 @@ void doctor_ask_nodes(Job *j, const char *path, Answers *ret)
         ask_nodes(j, (EverywhereCall) { .method = "GET", .path = path }, ret);
 }
 
-/* --- the nodes' own checks. This node examines the shared records for all, unless an earlier release is among them. */
+/* --- the nodes' own checks. This node examines the shared records for all. */
 
 static void examine_here(Core *c, void *data, reply_fn fn, void *userdata)
 {
@@ -61,18 +61,14 @@ int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err)
         Doctor *d = data;
 
         (void) err;
-        if (volume_locks_are_agreed(d->core))
-                ask_nodes(j, (EverywhereCall) { .method = "GET", .path = "/doctor?shared=0", .here = examine_here },
-                          &answers);
-        else
-                doctor_ask_nodes(j, "/doctor", &answers);
+        ask_nodes(j, (EverywhereCall) { .method = "GET", .path = "/doctor?shared=0", .here = examine_here }, &answers);
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 size_t n = json_object_is_type(a->data, json_type_array) ? json_object_array_length(a->data) : 0;
 
                 for (size_t k = 0; k < n; k++)
                         (void) json_object_array_add(d->rows, json_object_get(json_object_array_get_idx(a->data, k)));
-                if (n > 0)
+                if (n > 0 || release_check(d->core, a->node, NULL) < 0) /* this node's own rows have NODE_TOO_OLD */
                         continue;
                 next_row(d, a->node, "node");
                 doctor_row(d, "error", "NODE_UNREACHABLE", NULL, "check that storaged runs there, and see its log",

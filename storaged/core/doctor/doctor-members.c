@@ -18,8 +18,7 @@ void check_quorum_rules(Doctor *d)
         if (membership_needs_all(d->core->members) && fencing_is_automatic(d->core))
                 doctor_row(d, "warning", "FENCING_TWO_VOTES", "cluster.cfg",
                            "add a third node or a quorum device, or run `pvesm fencing set --mode manual`",
-                           "with two votes, a lost node can't be fenced automatically, and a survivor that runs 0.3.0 "
-                           "is reset");
+                           "with two votes, a lost node can't be fenced automatically");
         if (option)
                 doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
                            "add a quorum device or a node, and remove that option",

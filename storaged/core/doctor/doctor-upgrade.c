@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * May this node restart storaged and clusterfs now? Only if all others are back from their own restart, and no work is
- * under way that may need this node. The others are asked only what the first release can answer, too.
+ * under way that may need this node.
  */
 #include "core/doctor/doctor.h"
 
@@ -12,13 +12,10 @@
 /* Of the doctor's findings. A storage that is down does not count: a restart does not make it worse. */
 static bool is_relevant(json_object *row)
 {
-        static const char *const codes[] = { "SINGLE_NODE",
-                                             "QUORATE",
-                                             "NO_QUORUM",
-                                             "NODE_OFFLINE",
-                                             "NODE_UNREACHABLE",
-                                             "CLUSTER_DIRECTORY",
-                                             "CLUSTER_DIRECTORY_READ_ONLY",
+        static const char *const codes[] = { "SINGLE_NODE",       "QUORATE",
+                                             "NO_QUORUM",         "NODE_OFFLINE",
+                                             "NODE_UNREACHABLE",  "NODE_TOO_OLD",
+                                             "CLUSTER_DIRECTORY", "CLUSTER_DIRECTORY_READ_ONLY",
                                              "STALE_TICKET" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)

@@ -19,6 +19,7 @@ const ProblemCheck problem_checks[] = {
         { "fence devices", problems_of_fence_devices },
         { "high availability", problems_of_ha },
         { "quorum", problems_of_members },
+        { "version", problems_of_releases },
         { "cluster directory", problems_of_cluster_directory },
         { "certificate", problems_of_certificates },
         { "workers", problems_of_workers },

@@ -8,6 +8,7 @@
 #include "core/monitor/problems.h"
 #include "core/monitor/rounds.h"
 #include "core/nodes/gather.h"
+#include "core/nodes/releases.h"
 #include "core/storage/group.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
@@ -81,16 +82,13 @@ void problems_query(Core *c, reply_fn fn, void *userdata)
         job_begin(c, &(JobSpec) { .name = "list", .id = "problems", .run = list_run }, fn, userdata);
 }
 
-/* The others report a node that is offline. Its last answer no longer counts. */
+/* The others report a node that is offline or too old. Its last answer no longer counts. */
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
-        const bool is_older = answer->err.code == -ENOENT || answer->err.code == -ENOSYS;
         const Problem silence = { "CHECK_FAILED", .member = m->name, .object = m->name, .check = "node",
-                                  .summary = is_older ? "it runs an older release of storaged, which can't list its "
-                                                        "problems: finish the upgrade"
-                                                      : answer->err.text };
+                                  .summary = answer->err.text };
 
-        if (!m->is_online && !m->is_local)
+        if ((!m->is_online && !m->is_local) || release_check(c, m->name, NULL) < 0)
                 return 0;
         for (size_t i = 0; i < json_count_rows(answer->data); i++)
                 if (json_push(rows, json_object_get(json_get_row(answer->data, i))) < 0)

@@ -100,7 +100,7 @@ static void follow(Job *j, Round *round, DrainMove *m)
                 note_result(j, round, m, &status);
                 return;
         }
-        if (!round->has_phase) /* that of the first move; a node of 0.2.0 names none */
+        if (!round->has_phase) /* that of the first move, which may not have named one yet */
                 task_set_phase(job_get_task(j), status.phase[0] ? status.phase : "copying");
         round->has_phase = true;
         m->done = MAX(m->done, task_status_scale(&status, m->volume.size)); /* each phase starts at 0 */

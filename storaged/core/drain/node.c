@@ -92,14 +92,11 @@ static int plan_there(Job *j, const Drain *d, uint64_t round, const DrainVolume 
 {
         NodeCall call = move_call(d, "GET", v, target);
         AUTO(freep) char *name = NULL;
-        int r;
 
         if (str_printf(&name, "%s-%" PRIu64, job_get_core(j)->node, round) < 0)
                 return error_oom(err);
         call.query[2] = (struct storaged_pair) { "round", name };
-        r = call_node(j, &call, ret, err);
-        call.query[2].value = NULL;
-        return r == -EINVAL ? call_node(j, &call, ret, err) : r; /* 0.2.0 has no such parameter */
+        return call_node(j, &call, ret, err);
 }
 
 int drain_try_move(Job *j, const Drain *d, DrainSurvey *survey, const DrainVolume *v, const char *target,

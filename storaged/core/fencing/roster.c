@@ -69,7 +69,7 @@ static const char *check_option(const char *key, const char *value)
         return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
 }
 
-/* An indented line stays without effect: nodes of 0.2.0 skip it, and all nodes must agree. */
+/* An indented line stays without effect: nodes of 0.4.0 skip it, and all nodes must agree. */
 static const OptionsFormat options_format = { .check = check_option };
 
 static int load_options(const Paths *p, FencingOptions *o)
@@ -316,7 +316,7 @@ int roster_make_record(bool has_watchdog, json_object **ret)
         if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
             json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
                 return -ENOMEM;
-        /* For core/volume/lock.c. It is kept here because an earlier release rewrites this record without it. */
+        /* For core/nodes/releases.c, and for nodes of 0.4.0. Older releases rewrite this record without it. */
         if (json_add_bool01(o, "volume-locks", true) < 0)
                 return -ENOMEM;
         if (json_add_bool01(o, "volume-types", true) < 0) /* for core/storage/definition.c */

@@ -24,6 +24,7 @@
 #include "core/fencing/watchdog.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
 #include "core/storage/action.h"
 #include "host/uevents.h"
 #include "wire/protocol/guard-protocol.h"
@@ -492,6 +493,8 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
         (void) data;
         json_object_put(c->node_records);
         c->node_records = r < 0 ? NULL : json_object_get(roster.records);
+        if (r >= 0 && !releases_are_announced(c))
+                duty_want(c, &releases_duty, releases_duty.delay_usec);
         return r < 0 ? r : update_record(j, c->fencing, &roster, err);
 }
 

@@ -3,7 +3,6 @@
  */
 #include "core/guest/inventory.h"
 
-#include "base/clock.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -11,12 +10,10 @@
 #include "core/guest/definitions.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
+#include "core/nodes/releases.h"
 #include "core/nodes/running.h"
-#include "core/volume/lock.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
-
-#define OLD_NODE_WAIT_USEC (15 * USEC_PER_SEC) /* longer than it waits for a QEMU that hangs */
 
 const char *const inventory_depths[] = {
         [INVENTORY_PROCESSES] = "processes", [INVENTORY_VISIBLE] = "visible", [INVENTORY_ALL] = "all", NULL
@@ -240,12 +237,20 @@ static int do_records_count(Job *j, Asking *a, const char *node, int error)
 {
         const Member *m = membership_find(job_get_core(j)->members, node);
 
-        if (!m || !m->is_online || error == -ENOENT || error == -ENOSYS || error == -EOPNOTSUPP)
+        if (!m || !m->is_online)
                 return 1;
         return add_running(j, a, node, error) ?: a->query->trusts_configs;
 }
 
-/* Leaves the nodes of 0.2.0 in the list: they refuse the parameters, and are asked again without. */
+static int fail_to_list(Job *j, const NodeAnswer *answer, struct storaged_error *err)
+{
+        int r = release_check(job_get_core(j), answer->node, err);
+
+        if (r < 0)
+                return r;
+        return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node, answer->err.text);
+}
+
 static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
 {
         EverywhereCall ask = { .nodes = (const char *const *) a->nodes.items, .method = "GET", .path = path };
@@ -254,20 +259,16 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
 
         if (answers.n == 0)
                 return r;
-        strlist_deinit(&a->nodes);
         for (const NodeAnswer *answer = answers.items; answer < answers.items + answers.n; answer++) {
                 int code = answer->err.code;
 
                 if (code >= 0)
                         r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
-                else if (code == -EINVAL && strchr(path, '?'))
-                        r = strlist_adds(&a->nodes, answer->node);
                 else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
                          strstr(answer->err.text, fs_strerror(-ENOTCONN)))
                         r = strlist_adds(&a->unsure, answer->node);
                 else if ((r = do_records_count(j, a, answer->node, code)) == 0)
-                        return error_set(err, code, "can't list the guests of node %s: %s", answer->node,
-                                         answer->err.text);
+                        return fail_to_list(j, answer, err);
                 if (r < 0)
                         return error_set(err, r, "out of memory");
         }
@@ -291,59 +292,11 @@ static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
         r = strbuf_error(&path) < 0 ? error_oom(err) : job_ask(j, &ask, &answers, err);
         VEC_EACH (answer, &answers) {
                 if (answer->err.code < 0)
-                        return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node,
-                                         answer->err.text);
+                        return fail_to_list(j, answer, err);
                 if (inventory_add_json(&a->running, answer->data) < 0)
                         return error_oom(err);
         }
         return r;
-}
-
-typedef struct Race {
-        Asking *asking;
-        Inventory *inventory;
-        bool is_answered;
-        int result;
-        struct storaged_error why;
-} Race;
-
-/* Both parts end with an error, because that cancels the other one. */
-static int race_ask(Job *j, void *data, struct storaged_error *err)
-{
-        Race *race = data;
-
-        race->result = ask_nodes(j, race->asking, "/guests", race->inventory, &race->why);
-        race->is_answered = race->result != -ECANCELED;
-        return error_set(err, -EALREADY, "the nodes have answered");
-}
-
-static int race_wait(Job *j, void *data, struct storaged_error *err)
-{
-        const Race *race = data;
-        AUTO(freep) char *nodes = strlist_join(&race->asking->nodes, ", ");
-
-        return job_sleep(j, OLD_NODE_WAIT_USEC, err)
-                       ?: error_set(err, -EBUSY,
-                                    "can't list the guests of node %s in time, perhaps because one is starting: try "
-                                    "again, or upgrade storaged there",
-                                    nodes ?: "?");
-}
-
-/* A node of 0.2.0 always asks libvirt, whose hook may be waiting for the lock that the caller holds. */
-static int ask_old_nodes(Job *j, Asking *a, Inventory *v, struct storaged_error *err)
-{
-        Race race = { a, v, .why = STORAGED_ERROR_INIT };
-        int r;
-
-        if (a->nodes.n == 0)
-                return 0;
-        if (a->query->part == INVENTORY_WHOLE)
-                return ask_nodes(j, a, "/guests", v, err);
-        r = job_both(j, race_wait, race_ask, &race, err);
-        if (!race.is_answered)
-                return job_check_stop(j, err) ?: r;
-        *err = race.why;
-        return race.result;
 }
 
 static int list_nodes(Core *c, void *names, struct storaged_error *err)
@@ -396,53 +349,10 @@ static int add_silent_nodes(Job *j, Asking *a, Inventory *v, struct storaged_err
         return r;
 }
 
-static bool is_known_to_old_node(const Guest *told, const Need *n)
-{
-        if (n->volid)
-                return guest_find_need(told, n->volid) != NULL;
-        return n->is_drive && n->role != NEED_DIRECTORY;
-}
-
-int inventory_add_untold_needs(Guest *told, Guest *conf)
-{
-        int r = 0;
-
-        mark_unasked(conf);
-        if (!told->state_storage)
-                told->state_storage = TAKE(conf->state_storage);
-        GUEST_EACH_NEED (n, conf) {
-                if (r < 0 || is_known_to_old_node(told, n))
-                        continue;
-                free(TAKE(n->pinned));
-                r = str_printf(&n->pinned, "storaged on that node is too old to change that reference: upgrade it")
-                            ?: guest_add_need(told, n);
-        }
-        return r;
-}
-
-/* A node of 0.2.0 neither reports nor switches the rest of a configuration, such as a hook script. */
-static int complete_old_guests(Job *j, const StrList *nodes, Inventory *v, struct storaged_error *err)
-{
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < nodes->n; i++) {
-                AUTO(inventory_deinit) Inventory confs = { 0 };
-
-                r = job_read_configs(j, nodes->items[i], &confs, err);
-                INVENTORY_EACH (told, v)
-                        INVENTORY_EACH (conf, &confs)
-                                if (r >= 0 && told->vmid == conf->vmid && str_eq(told->node, conf->node) &&
-                                    inventory_add_untold_needs(told, conf) < 0)
-                                        r = error_set(err, -ENOMEM, "out of memory");
-        }
-        return r;
-}
-
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
         AUTO(asking_deinit) Asking a = { .query = q };
         AUTO(inventory_deinit) Inventory others = { 0 };
-        AUTO(strlist_deinit) StrList old = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         const Core *c = job_get_core(j);
         int r = 0;
@@ -453,7 +363,7 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 strbuf_adds(&path, "&others=1");
         if (q->volid)
                 everywhere_add_param(&path, "volume", q->volid);
-        if (q->name && volume_locks_are_agreed(c)) /* earlier releases refuse it */
+        if (q->name)
                 everywhere_add_param(&path, "name", q->name);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -465,17 +375,11 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         r = recall_absent_nodes(j, &a, err) ?: skip_late_nodes(j, &a, err);
         if (r >= 0)
                 r = ask_nodes(j, &a, path.data, ret, err);
-        if (r < 0)
-                return r;
-        if (q->part ==
-            INVENTORY_BEFORE_LOCK) /* old nodes come in the second part, but a silent one may be back by then */
-                strlist_deinit(&a.nodes);
-        for (size_t i = 0; q->with_layers && i < a.nodes.n; i++)
-                if (strlist_adds(&old, a.nodes.items[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
-        r = ask_old_nodes(j, &a, &others, err) ?: ask_unsure_nodes(j, &a, err) ?: complete_old_guests(j, &old, &others, err)
-                ?: add_silent_nodes(j, &a, &others, err);
-        if (r >= 0 && others.guests.n > 0) /* neither kind of node has told what lies below its disks */
+        if (r >= 0)
+                r = ask_unsure_nodes(j, &a, err);
+        if (r >= 0)
+                r = add_silent_nodes(j, &a, &others, err);
+        if (r >= 0 && others.guests.n > 0) /* those nodes have not told what lies below their disks */
                 r = job_add_foreign_layers(j, q, &others, err);
         INVENTORY_EACH (g, &others)
                 if (r >= 0 && inventory_add(ret, g) < 0)

@@ -37,7 +37,7 @@ enum inventory_depth {
 
 /*
  * libvirt does not answer about a guest while its hook waits for a storage's lock. So whoever takes that lock reads the
- * inventory in two parts. All guests of a node of 0.2.0 are in the second part.
+ * inventory in two parts.
  */
 enum inventory_part {
         INVENTORY_WHOLE,
@@ -67,8 +67,6 @@ int inventory_add(Inventory *v, Guest *g);
 int inventory_add_json(Inventory *v, json_object *guests);
 /* Whether a guest needs the volume. Mounts and other processes do not count. */
 bool inventory_has_guest_with(const Inventory *v, const char *volid);
-/* Moves the needs that a node of 0.2.0 has not told from the guest's configuration to it, pinned. 0 or -ENOMEM. */
-int inventory_add_untold_needs(Guest *told, Guest *conf);
 
 /* These append to *ret, which has what was read until then after an error. */
 
@@ -80,7 +78,7 @@ int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct s
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
- * The guests of all nodes that the query selects. Of a node that is offline, silent, too old or no member, it has the
+ * The guests of all nodes that the query selects. Of a node that is offline, silent or no member, it has the
  * <vmid>.conf files and what the node has published, as guests that are is_unasked. It fails if a node is online, does
  * not answer, and has no current record (core/nodes/running.h).
  */

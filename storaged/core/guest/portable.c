@@ -17,6 +17,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
 #include "core/storage/storage.h"
 #include "core/volume/hold.h"
 #include "wire/image/layer-link.h"
@@ -53,7 +54,7 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && strlist_adds(&ret->shared, c->config->storages[i]->id) < 0)
                         return error_oom(err);
-        ret->carries_firmware = !ha_has_older_node(c);
+        ret->carries_firmware = releases_are_announced(c);
         GUEST_EACH_NEED (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
@@ -257,10 +258,10 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
-/* The guard of its last node may have seen more than storaged has published there. That of 0.3.0 replaces no note. */
+/* The guard of its last node may have seen more than storaged has published there. One that is too old sends none. */
 static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
 {
-        return note->status_ns > last->status_ns && (last->status_ns > 0 || !ha_has_older_node(c));
+        return note->status_ns > last->status_ns && (last->status_ns > 0 || releases_are_announced(c));
 }
 
 /* 1 or 0. After the loss of a node, the record calls for the same check. */

@@ -15,6 +15,7 @@
 #include "core/guest/ha-volumes.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
+#include "core/nodes/releases.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -278,8 +279,8 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
                 r = write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err);
         if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
                 note_outdated(j, d.uuid, record);
-        /* A node of 0.3.0 publishes only the definition, so the record may be from before its time. */
-        if (r < 0 || (!str_eq(json_get_string(record, "xml"), xml) && ha_has_older_node(job_get_core(j))))
+        /* A node that is too old publishes only the definition, so the record may be from before its time. */
+        if (r < 0 || (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j))))
                 return r;
         r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
         if (r != -EIO)

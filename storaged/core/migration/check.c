@@ -9,6 +9,7 @@
 #include "core/migration/parts.h"
 #include "core/migration/rules.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
 #include "core/nodes/stream.h"
 
 #define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
@@ -27,16 +28,6 @@ int migration_check_target(const Core *c, const char *target, struct storaged_er
         if (!member->is_online)
                 return error_set(err, -EHOSTDOWN, "node %s is offline", target);
         return membership_check_quorum(c->members, err);
-}
-
-static int check_release(Job *j, const char *target, struct storaged_error *err)
-{
-        const NodeCall call = { .node = target, .method = "GET", .path = { "guests", "migrations" } };
-        int r = job_node_call(j, &call, NULL, err);
-
-        if (r == -EOPNOTSUPP || r == -ENOENT)
-                return error_set(err, -EOPNOTSUPP, "node %s runs an older release of storaged: upgrade it", target);
-        return r;
 }
 
 static int check_owner(const Guest *g, const MigrationRequest *request, struct storaged_error *err)
@@ -154,7 +145,7 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
         if (r >= 0)
                 r = migration_check_alone(c, g->name, err);
         if (r >= 0)
-                r = check_release(j, request->target, err);
+                r = job_release_check(j, request->target, err);
         if (r >= 0 && request->with_local_disks)
                 r = job_local_disks_collect(j, g, request->target, ret, &copied, err);
         if (r >= 0)

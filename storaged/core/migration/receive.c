@@ -69,7 +69,7 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         return r < 0 ? r : json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
-/* *ret: {"uid", "gid", "address"?, "takes-disks"} */
+/* *ret: {"uid", "gid", "address"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
 static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

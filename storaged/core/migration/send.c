@@ -173,13 +173,7 @@ static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_ob
         if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
             json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
                 return error_oom(err);
-        r = job_migration_ask(j, s->m, "check", args, &far, err);
-        if (request->is_forced && !request->with_local_disks) /* an older target can't compare backing files */
-                return r;
-        if (r >= 0 && s->m->disks.n + s->m->media.n > 0 && !json_get(far, "takes-disks"))
-                return error_set(err, -EOPNOTSUPP, "node %s runs an older release of storaged: upgrade it",
-                                 s->m->target);
-        return r;
+        return job_migration_ask(j, s->m, "check", args, &far, err);
 }
 
 /* An error means that nothing has changed. What fails later is in s->failure. */

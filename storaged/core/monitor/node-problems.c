@@ -11,6 +11,7 @@
 #include "core/monitor/state.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
+#include "core/nodes/releases.h"
 #include "host/abandoned.h"
 
 #define DAY_S 86400
@@ -72,6 +73,22 @@ void problems_of_members(Problems *list)
                         "start it; if it is lost, run `pvesm fence %s` before you take over its volumes or remove it",
                         p.member);
                 problem_add(list, &p, "node '%s' is offline", members[i].name);
+        }
+}
+
+void problems_of_releases(Problems *list)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(list->core->members, &n);
+
+        for (const Member *m = members; m < members + n; m++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const Problem p = { "NODE_TOO_OLD", SEVERITY_ERROR, .member = m->name,
+                                    .remedy = "install the newer packages on that node, and restart storaged and "
+                                              "clusterfs there" };
+
+                if (release_check(list->core, m->name, &why) < 0)
+                        problem_add(list, &p, "%s", why.text);
         }
 }
 

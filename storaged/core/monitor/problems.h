@@ -6,6 +6,7 @@
 
 /* node-problems.c */
 void problems_of_members(Problems *list);
+void problems_of_releases(Problems *list);
 /* The cluster file system, and the alarms' ledger in it. */
 void problems_of_cluster_directory(Problems *list);
 /* Those of this node that expire soon. */

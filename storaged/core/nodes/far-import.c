@@ -34,10 +34,6 @@ static int request(Job *j, FarImport *f, const char *token, struct storaged_erro
         if (r < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_node_call(j, &call, &upid, &why);
-        if (r == -EINVAL) { /* an older node, which has no limits, refuses the parameter */
-                call.form[0].value = NULL;
-                r = job_node_call(j, &call, &upid, &why);
-        }
         if (r < 0)
                 return error_set(err, r, "node '%s': %s", f->node, why.text);
         if (!json_object_is_type(upid, json_type_string))

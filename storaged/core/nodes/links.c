@@ -256,7 +256,7 @@ static void links_tell_previous(Links *l, const char *nodes)
         free(l->told_previous);
         l->told_previous = copy;
         if (*nodes)
-                log_warning("nodes of the previous release keep their private keys in the cluster file system: %s. "
+                log_warning("nodes of release 0.1.0 keep their private keys in the cluster file system: %s. "
                             "Until storaged is upgraded there, a node that was removed could impersonate them. If "
                             "storaged is no longer used on a node, remove its key from %s/nodes",
                             nodes, l->dir);

@@ -9,6 +9,7 @@
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
 #include "wire/guest.h"
 
 static int probe(Job *j, void *node, struct storaged_error *err)
@@ -31,13 +32,12 @@ bool running_is_late(const Core *c, const char *node)
         return duty_has(c, &late_duty, node);
 }
 
-/* An earlier release leaves our record as it is, but rewrites the node's own without "volume-locks". */
+/* A release that is too old leaves the record as it is, although its guests change. */
 static bool is_current(const Core *c, const char *node, json_object *record)
 {
-        json_object *own = json_get(c->node_records, node);
-        const char *boot = json_get_string(own, "boot");
+        const char *boot = json_get_string(json_get(c->node_records, node), "boot");
 
-        return boot && json_get_bool(own, "volume-locks", false) && str_eq(json_get_string(record, "boot"), boot);
+        return boot && release_is_announced(c, node) && str_eq(json_get_string(record, "boot"), boot);
 }
 
 json_object *job_running_stand_in(Job *j, const char *node, int error)

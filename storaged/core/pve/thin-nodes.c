@@ -6,6 +6,7 @@
 
 #include "base/macro.h"
 #include "core/config/traits.h"
+#include "core/nodes/releases.h"
 #include "core/pve/host.h"
 #include "core/volume/managed.h"
 #include "wire/json.h"
@@ -25,13 +26,12 @@ int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct st
         return r;
 }
 
-static int judge(const NodeAnswer *a, struct storaged_error *err)
+static int judge(const Core *c, const NodeAnswer *a, struct storaged_error *err)
 {
         uint64_t api = json_get_uint(a->data, "api", 0);
 
-        if (a->err.code == -ENOENT && !a->is_local)
-                return error_set(err, -EOPNOTSUPP, "node '%s' runs an older storaged, which can't use thin disks",
-                                 a->node);
+        if (release_check(c, a->node, err) < 0)
+                return err->code;
         if (!a->data)
                 return error_set(err, -EHOSTUNREACH, "can't check whether node '%s' can use thin disks: %.400s",
                                  a->node, a->err.text);
@@ -52,7 +52,7 @@ int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *
         call.nodes = (const char *const *) nodes.items;
         r = nodes.n > 0 ? job_ask(j, &call, &answers, err) : 0;
         for (size_t i = 0; r != -ECANCELED && i < answers.n; i++)
-                if (judge(&answers.items[i], err) < 0)
+                if (judge(job_get_core(j), &answers.items[i], err) < 0)
                         return err->code;
         return r;
 }

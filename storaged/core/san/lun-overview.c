@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The SAN at a glance. Each node summarizes its own inventory; one of an older version sends all of it. */
+/* The SAN at a glance. Each node summarizes its own inventory. */
 #include <errno.h>
 
 #include "core/job/job.h"
@@ -16,10 +16,10 @@ typedef struct Glance {
 } Glance;
 
 /* 0: there are answers, each of which may be an error. */
-static int ask(Job *j, Glance *g, const char *const *nodes, const char *more, Answers *ret, struct storaged_error *err)
+static int ask(Job *j, Glance *g, const char *more, Answers *ret, struct storaged_error *err)
 {
         char path[64];
-        EverywhereCall call = { .nodes = nodes, .method = "GET", .path = path, .keeps_text = g->with_luns };
+        EverywhereCall call = { .method = "GET", .path = path, .keeps_text = g->with_luns };
         int r;
 
         (void) snprintf(path, sizeof(path), "/luns?whole=1%s%s", g->flags & LUNS_FRESH ? "&fresh=1" : "", more);
@@ -27,50 +27,9 @@ static int ask(Job *j, Glance *g, const char *const *nodes, const char *more, An
         return ret->n > 0 ? 0 : r;
 }
 
-static int ask_older_node(Job *j, Glance *g, NodeAnswer *a, struct storaged_error *err)
-{
-        AUTO(answers_deinit) Answers again = { 0 };
-        int r = ask(j, g, (const char *const[]) { a->node, NULL }, "", &again, err);
-
-        if (again.n > 0) {
-                a->data = TAKE(again.items[0].data);
-                a->err = again.items[0].err;
-        }
-        return r;
-}
-
-static bool is_summarized(json_object *data)
-{
-        if (!json_object_is_type(data, json_type_string))
-                return json_get(data, "links");
-        return json_scan_find((Slice) { json_object_get_string(data), (size_t) json_object_get_string_len(data) },
-                              "links")
-                       .len > 0;
-}
-
 static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
 {
-        int r = ask(j, g, NULL, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
-
-        for (size_t i = 0; r >= 0 && i < ret->n; i++) {
-                NodeAnswer *a = &ret->items[i];
-                AUTO_JSON *whole = NULL;
-
-                if (a->err.code == -EINVAL)
-                        r = ask_older_node(j, g, a, err);
-                if (!a->data || is_summarized(a->data))
-                        continue;
-                if (!json_object_is_type(a->data, json_type_string))
-                        whole = json_object_get(a->data);
-                else if (json_parse(json_object_get_string(a->data), (size_t) json_object_get_string_len(a->data),
-                                    &whole) < 0)
-                        continue; /* the merge reports it */
-                json_object_put(a->data);
-                a->data = luns_summarize(whole, g->with_luns);
-                if (!a->data)
-                        r = error_set(err, -ENOMEM, "out of memory");
-        }
-        return r;
+        return ask(j, g, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
 }
 
 /* In place: the cells are most of the answer. */
@@ -128,7 +87,7 @@ int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary
         AUTO_JSON *removals = json_object_new_array();
         Glance g = { flags, true };
         LunFilter filter = { .transport = transport, .trim = is_summary ? trim_cells : NULL };
-        int r = is_summary ? gather(j, &g, &answers, err) : ask(j, &g, NULL, "", &answers, err);
+        int r = is_summary ? gather(j, &g, &answers, err) : ask(j, &g, "", &answers, err);
 
         jsonw_object_begin(to);
         if (r >= 0)

@@ -23,6 +23,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/links.h"
+#include "core/nodes/releases.h"
 #include "core/san/lun-guests.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-journal.h"
@@ -362,11 +363,6 @@ static int prove(Job *j, void *data, struct storaged_error *err)
 
                 if (length_of(a->data, "seen") > 0)
                         strbuf_addf(seen_by, "%s%s", seen_by->len > 0 ? ", " : "", a->node);
-                else if (a->data && had_no_path(l, a->node) && !json_get(a->data, "scans")) /* it ignored "all" */
-                        r = error_set(err, -EOPNOTSUPP,
-                                      "node %s can't check whether LUN %s is gone, because its map had no paths; "
-                                      "upgrade storaged on that node, then run pvesm lun remove %s again",
-                                      a->node, l->wwid, l->wwid);
         }
         return r;
 }
@@ -491,7 +487,9 @@ static int remove_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         int r;
 
         job_plan(j, (const char *const[]) { "check", "block", "flush", "delete", "unmap", "prove", NULL });
-        r = job_lock_lun_with_pve(j, l->wwid, &lock, err);
+        r = releases_check(job_get_core(j), err);
+        if (r >= 0)
+                r = job_lock_lun_with_pve(j, l->wwid, &lock, err);
         if (r < 0)
                 return r;
         r = lun_journal_read(job_get_core(j), l->wwid, &l->journal, err);

@@ -7,6 +7,7 @@
 #include "core/isolate/isolate.h"
 #include "core/members/services.h"
 #include "core/nodes/nodes.h"
+#include "core/nodes/releases.h"
 #include "core/nodes/stream.h"
 #include "core/separate/parts.h"
 #include "core/storage/identity.h"
@@ -14,7 +15,7 @@
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
-#define REVISION 1 /* of the node's part. 0.3.0 has none: it overlooks disks, and keeps the cluster's secrets */
+#define REVISION 1 /* of the node's part. A node of 0.4.0 that runs the command insists on it */
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
@@ -161,12 +162,9 @@ static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
 
                 if (!m || !m->is_online)
                         finding_add(plan, FINDING_NODE_OFFLINE, "node '%s' is offline", nodes.items[i]);
-                else if (ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
+                else if (job_release_check(j, nodes.items[i], err) < 0 ||
+                         ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
                         finding_add(plan, FINDING_NODE_NOT_READY, "node '%s': %s", nodes.items[i], err->text);
-                else if (str_eq(nodes.items[i], plan->node) && json_get_uint(ready, "revision", 0) < REVISION) {
-                        finding_add(plan, FINDING_NODE_NOT_READY, "node '%s' runs an older release", plan->node);
-                        finding_set_remedy(plan, "upgrade storaged on it");
-                }
                 r = job_check_stop(j, err);
         }
         return r;

@@ -306,7 +306,7 @@ static void check_copy(Job *j, const Inventory *guests, const char *volid, Separ
         }
 }
 
-/* By the node's own journal, because the command may run on a node of 0.3.0, which does not ask for this. */
+/* The node's own journal tells which copies there are. */
 int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(separation_deinit) Separation s = { 0 };

@@ -259,18 +259,11 @@ static bool has_worked(const DryRun *t, const NodeAnswer *a)
 {
         json_object *row = dry_run_result_get_node(t->verdict, a->node);
         const char *reason = json_get_string(a->data, "reason");
-        char text[400];
 
-        if (!a->data && a->err.code == -ENOENT) { /* adding checks it anyway */
-                (void) snprintf(text, sizeof(text), "node '%s' runs an older storaged, which can't try a storage",
-                                a->node);
-                (void) message_code_add(row, "warning", text);
-                (void) json_add_string(row, "tried", "config");
-        } else if (!a->data) {
+        if (!a->data)
                 dry_run_result_refuse_node(row, a->err.text, "remove the cause, or leave this node out");
-        } else if (reason) {
+        else if (reason)
                 dry_run_result_refuse_node(row, reason, json_get_string(a->data, "fix"));
-        }
         return a->data && !reason;
 }
 

@@ -210,19 +210,6 @@ int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answe
 
         if (r < 0 && ret->n == 0)
                 return error_set(err, r, "%s", why.text);
-        for (NodeAnswer *one = ret->items; one < ret->items + ret->n; one++) {
-                AUTO(answers_deinit) Answers again = { 0 };
-
-                if (one->err.code != -ENOENT) /* 0.2.0 lacks the action */
-                        continue;
-                a.action = "vg-info";
-                a.node = one->node;
-                (void) job_act(j, &a, &again, &why);
-                if (again.n == 1) {
-                        one->data = TAKE(again.items[0].data);
-                        one->err = again.items[0].err;
-                }
-        }
         return job_check_stop(j, err);
 }
 

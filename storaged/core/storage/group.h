@@ -26,7 +26,7 @@ int group_name_lock(const Core *c, const char *storage, const char *volname, cha
 
 /*
  * Asks these nodes (NULL ends) what is active of a group. Each answer is an error, or {"active": [{"lv", "open",
- * "luns"?}]}. It needs no access to the storage, except on nodes of 0.2.0. Fails only if the job has to end.
+ * "luns"?}]}. It needs no access to the storage. Fails only if the job has to end.
  */
 int job_group_ask_active(Job *j, const char *vg, const char *const *nodes, Answers *ret, struct storaged_error *err);
 /* Whether a process or a device on that node has the volume open. */

@@ -256,7 +256,7 @@ static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, Clus
 
                 if (r < 0 || (is_late && take_bypass(j, call, volid, ret)))
                         return r;
-                r = job_lock_volume(j, volid, LOCK_STORAGE, wait_usec, ret, err);
+                r = job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, ret, err);
                 if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)
                         return r;
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;

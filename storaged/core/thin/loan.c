@@ -106,7 +106,7 @@ static int await_luns(Loan *l)
 
 static int lock_storage(Loan *l, uint64_t wait_usec)
 {
-        return job_lock_volume(l->job, l->volid, LOCK_STORAGE, wait_usec, &l->lock, l->err);
+        return job_lock_volume(l->job, l->volid, LOCK_FOR_GUEST, wait_usec, &l->lock, l->err);
 }
 
 static int lock(Loan *l)

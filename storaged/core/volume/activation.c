@@ -95,7 +95,7 @@ static int call_with_locks(Job *j, VolumeJob *v, const char *mode, json_object *
         r = call_plugin(j, v, mode, ret, err);
         if (!v->wants_storage_lock)
                 return r;
-        if (job_lock_volume(j, v->storage, LOCK_STORAGE, r < 0 ? LOCK_WAIT_USEC : TIDY_WAIT_USEC, &lock, &why) < 0)
+        if (job_lock_volume(j, v->storage, LOCK_FOR_GUEST, r < 0 ? LOCK_WAIT_USEC : TIDY_WAIT_USEC, &lock, &why) < 0)
                 return r < 0 ? error_set(err, why.code, "%s", why.text) : r;
         cluster_lock_couple(v->lock, lock);
         json_object_put(TAKE(*ret));

@@ -8,6 +8,7 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
+#include "core/nodes/releases.h"
 #include "core/storage/group.h"
 #include "core/storage/twins.h"
 #include "wire/volname.h"
@@ -24,16 +25,9 @@ static void plan_deinit(LockPlan *p)
         free(p->device);
 }
 
-/* An offline member counts, since it may come back as it was. */
 bool volume_locks_are_agreed(const Core *c)
 {
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-locks", false))
-                        return false;
-        return membership_is_cluster(c->members) && membership_is_settled(c->members);
+        return membership_is_cluster(c->members) && membership_is_settled(c->members) && releases_are_announced(c);
 }
 
 /*
@@ -68,7 +62,7 @@ static int add_names(LockPlan *p, const StrList *storages, const char *volname)
 static bool spares_storage(const StorageConfig *s, enum lock_scope scope)
 {
         if (storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS))
-                return scope != LOCK_STORAGE;
+                return scope < LOCK_STORAGE;
         return scope <= LOCK_ACTIVATION && storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS);
 }
 
@@ -76,7 +70,7 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
 {
         AUTO(strlist_deinit) StrList twins = STRLIST_INIT, storages = STRLIST_INIT;
         const StorageConfig *own = config_find(c->config, storage);
-        bool has_own_lock, is_enough = scope != LOCK_STORAGE;
+        bool has_own_lock, is_enough = scope < LOCK_STORAGE;
         int r = *volname ? twins_list(c, storage, &twins) : strlist_adds(&twins, storage);
 
         ret->is_local = own && !own->is_shared;
@@ -102,6 +96,16 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                        ?: group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
 
+/* Guests keep starting, stopping and growing beside a node that is too old, because every release respects leases. */
+static int check_releases(const Core *c, const char *storage, enum lock_scope scope, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        if (!s || !s->is_shared || (scope != LOCK_VOLUME && scope != LOCK_STORAGE))
+                return 0;
+        return releases_check(c, err);
+}
+
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
                     struct storaged_error *err)
 {
@@ -112,6 +116,8 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
 
         if (!storage || plan(job_get_core(j), storage, *colon ? colon + 1 : "", scope, &p) < 0)
                 return error_oom(err);
+        if (check_releases(job_get_core(j), storage, scope, err) < 0)
+                return -EOPNOTSUPP;
         for (size_t i = 0; i < p.names.n + (p.device != NULL); i++) {
                 ClusterLock *next = NULL;
                 int r = i < p.names.n ? job_lock(j, p.names.items[i], p.is_local, wait_usec, &next, err)

@@ -13,15 +13,17 @@ enum lock_scope {
         LOCK_ACTIVATION, /* its lease and its devices, but not its data */
         LOCK_VOLUME,     /* also its data; on most types, other volumes need not wait */
         LOCK_STORAGE,    /* also the names of the storage's volumes, and the metadata of its group */
+        LOCK_FOR_GUEST,  /* the same locks, for a guest that starts or whose thin disk grows */
 };
 
 /*
  * Takes all locks that this needs, under all ids of the storage; cluster_lock_release(*ret) releases them together.
- * With LOCK_STORAGE, `volid` may be just the storage.
+ * From LOCK_STORAGE on, `volid` may be just the storage. On a shared storage, LOCK_VOLUME and LOCK_STORAGE are refused
+ * while a node is too old (core/nodes/releases.h).
  */
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
                     struct storaged_error *err);
-/* Whether all members are known to respect the locks and holds of volumes. Before 0.4.0 they locked only storages. */
+/* Whether all members are known to respect the locks and holds of volumes. If not, the storage's lock is taken, too. */
 bool volume_locks_are_agreed(const Core *c);
 /* For cluster_locks_set_breakable(). */
 bool volume_lock_is_breakable(void *core, const char *name);

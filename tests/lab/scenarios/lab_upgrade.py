@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The upgrade of docs/upgrade.md on three nodes with systemd: from older packages to today's, node by node, and back. All the while,
+"""The upgrade of docs/upgrade.md on three nodes with systemd: from the previous release to today's, node by node, and back. All the while,
 each node writes to a volume of a shared volume group and to one on NFS, and a LUN is half removed."""
 import json
 import os
@@ -25,13 +25,12 @@ IMPORT = r"""{ printf '\0\0\20\0\0\0\0\0'; until [ -e /run/send ]; do sleep 1; d
 
 
 class Upgrade(LabCase):
-    """A subclass has old_packages()."""
     UP = ("--systemd", "full", "--nodes", "3", "--luns", "2", "--size", "2048", "--nfs")
     KIND = "up"
 
     @classmethod
     def bring_up(cls):
-        old, new = cls.old_packages(), debs.current()
+        old, new = debs.last(), debs.current()
         told = super().bring_up()
         cls.old, cls.new = systemd.share(cls.lab, old, "old"), systemd.share(cls.lab, new, "new")
         cls.version = run(os.path.join(BUILD, "storaged"), "--version").out.split()[1]
@@ -126,9 +125,7 @@ class Upgrade(LabCase):
             self.assertEqual(wrong_blocks(node.execute(self.lab, n % 3 + 1, f"head -c 256K {writer.path}")[1], last), [])
 
 
-class FromFirstRelease(Upgrade):
-    old_packages = staticmethod(debs.first)
-
+class UnderCallers(Upgrade):
     def install_during_import(self, n, directory, is_waiting):
         """The import ends only after the command `is_waiting` has shown that the installation waits for it."""
         volume, clusterfs = "san:vm-300-disk-0", self.pid(n, "clusterfs")
@@ -145,7 +142,7 @@ class FromFirstRelease(Upgrade):
     def upgrade(self, n, version):
         if n > 1:
             self.until(1, "pvesm cluster upgrade-check")
-        self.install_during_import(n, self.new, "grep -q 'waiting up to' /run/apt.out")
+        self.install_during_import(n, self.new, "systemctl show -P StatusText storaged | grep -q waiting")
         self.sh(n, f"systemctl is-enabled storaged.socket && systemctl is-active storaged.socket && {RESTART}")
         self.check_mark(n)
         self.check(n, version)
@@ -165,8 +162,8 @@ class FromFirstRelease(Upgrade):
         self.until(n, "pvesm cluster upgrade-check")
         systemd.install(self.lab, n, self.old, *PACKAGES)
         self.check_mark(n)
-        self.sh(n, f"systemctl is-active storaged && ! systemctl is-active storaged.socket && {RESTART}")
-        self.check(n, "0.1.0")
+        self.sh(n, f"systemctl is-active storaged && systemctl is-active storaged.socket && {RESTART}")
+        self.check(n, "0.4.0")
 
     def test_node_by_node_and_back(self):
         for n in NODES:
@@ -179,7 +176,6 @@ class FromFirstRelease(Upgrade):
 
 class FromLastRelease(Upgrade):
     """Also with QEMU on each node. Its thin disk keeps growing, and has a snapshot that the old release took."""
-    old_packages = staticmethod(debs.last)
 
     def run_on(self, n, script):
         return self.sh(n, "set -e; " + script)
@@ -210,7 +206,7 @@ class FromLastRelease(Upgrade):
         for guest in guests:
             self.change(guest, self.new, self.version)
         self.run_on(1, f"pvesm snapshot remove {guests[0].volume} old; pvesm snapshot add {guests[0].volume} new")
-        self.change(guests[0], self.old, "0.3.0")
+        self.change(guests[0], self.old, "0.4.0")
         self.check_data()
         for guest in guests:
             guest.qmp("stop")

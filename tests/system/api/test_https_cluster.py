@@ -96,7 +96,7 @@ class TwoNodes(ClusterTest):
     def test_a_node_of_the_first_release_never_takes_a_user_for_root(self):
         c = self.begin(first_release())
         for r in (c.request("GET", "/nodes/n2/storage"), c.request("POST", c.at("mine", "/content"), {"vmid": 100, "filename": "", "size": 4})):
-            self.assertIn("only serves root@pam: upgrade it", self.refused(r, 403).reason)
+            self.refused(r, 403)
         self.assertEqual(self.nodes[1].d.volids("mine"), [])
 
 

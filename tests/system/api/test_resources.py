@@ -14,7 +14,7 @@ from accounts import account
 from cluster import ClusterTest, cluster_is_possible
 from harness import DaemonTest, MiB, main, run, wait_until
 from https import FORM_TYPE, HTTPS_ARGS, Https, form_around
-from release import first_release
+from release import first_release, previous_release
 
 
 def resources(client, **params):
@@ -198,8 +198,8 @@ class TwoNodes(ClusterTest):
 class MixedReleases(ClusterTest):
     n_nodes = 2
 
-    def test_node_of_the_first_release_is_listed(self):
-        new, old = (node.start(build=first_release()) for node in self.nodes)
+    def test_node_of_the_previous_release_is_listed(self):
+        new, old = (node.start(build=previous_release()) for node in self.nodes)
         wait_until(lambda: new.request("GET", "/nodes/n2/workers").status == 200, "n1 reaches n2")
         upid = remove_a_volume(old, "local")
         new.stop()
@@ -211,8 +211,8 @@ class MixedReleases(ClusterTest):
     def test_node_of_the_first_release_is_in_the_way_of_a_thin_storage(self):
         self.nodes[1].start(build=first_release())
         new = self.nodes[0].start()
-        wait_until(lambda: new.request("GET", "/nodes/n2/workers").status == 200, "n1 reaches n2")
-        add, text = ("add", "lvm", "ibm", "--vgname", "ibm", "--thin", 1, "--disable", 1), "node 'n2' runs an older storaged"
+        wait_until(lambda: "NODE_TOO_OLD" in [row["code"] for row in new.get("/nodes/n1/problems")], "n1 reports n2", 60)
+        add, text = ("add", "lvm", "ibm", "--vgname", "ibm", "--thin", 1, "--disable", 1), "node 'n2' runs storaged 0.1.0"
         self.assertIn(text, new.pvesm(*add, check=False).err)
         new.pvesm(*add, "--nodes", "n1")
         self.assertIn(text, new.pvesm("set", "ibm", "--nodes", "n1,n2", "--force").err)

@@ -104,7 +104,7 @@ class Interrupted(LeavingTest):
         n2.d.stop()
         n2.d = Daemon(n2.root, wrapper=n2.in_network(), node="n2", build=first_release())
         self.wait_cluster([n1, n2])
-        self.assertIn("'n2' runs the previous release", n1.pvecm("delnode", "n3").out)
+        self.assertIn("'n2' runs release 0.1.0", n1.pvecm("delnode", "n3").out)
         wait_until(lambda: "KEYS_NOT_RENEWED" in [row["code"] for row in n1.d.get("/nodes/n1/doctor")], "doctor reports it", pause=0.5)
         self.wait_cluster([n1, n2])
         self.restart(n2)

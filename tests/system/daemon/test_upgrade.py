@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A cluster of the first release is upgraded node by node: two old nodes and a new one, one old node and two new ones, and only
+"""A cluster of the previous release is upgraded node by node: two old nodes and a new one, one old node and two new ones, and only
 new ones, each time a whole cluster."""
 import concurrent.futures
 import itertools
@@ -11,7 +11,7 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import BUILD, main, wait_until
-from release import ReleaseNode, first_release
+from release import ReleaseNode, previous_release
 
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
@@ -19,7 +19,7 @@ class Upgrade(ClusterfsTest):
     node_class = ReleaseNode
 
     def setUp(self):
-        self.old = first_release()
+        self.old = previous_release()
         super().setUp()
         for n in self.nodes:
             n.build = self.old

@@ -262,7 +262,7 @@ class GuestMigrate(Migrating):
     def test_a_target_of_an_older_release_is_refused(self):
         self.start_guest()
         self.restart(self.n2, build=first_release())
-        self.assert_refused("runs an older release of storaged", "web", "n2", "--online", "--node", "n1")
+        self.assert_refused("runs storaged 0.1.0, which is too old", "web", "n2", "--online", "--node", "n1")
         self.assertEqual(self.states(), ["running", ""])
 
 

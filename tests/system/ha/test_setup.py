@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import openapi
 from cluster import ClusterTest, Witness, cluster_is_possible
 from harness import main, needs_program, run, wait_until
-from release import first_release
+from release import release
 
 
 def touch(node, name):
@@ -67,7 +67,7 @@ class ThreeNodes(SetupCase):
         self.assert_refused("node 'n3' does not answer", ("HA_NODE_UNKNOWN", "n3"))
 
     def test_an_older_release_is_refused(self):
-        old = first_release()
+        old = release("0.3.0")
         self.write("cluster.cfg", "fencing: auto\n")
         for n in self.nodes:
             touch(n, "dev/watchdog")

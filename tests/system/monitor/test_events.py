@@ -16,7 +16,7 @@ from harness import IS_ASAN, DaemonTest, MiB, main, needs_root, tmpfs, wait_unti
 from https import HTTPS_ARGS, Https
 from monitoring import Clock, RecordedSan, grant, memory, replace
 from recorded import FIRST
-from release import ReleaseNode, first_release
+from release import ReleaseNode, previous_release
 from sse import Listener
 
 
@@ -238,8 +238,8 @@ class Cluster(ClusterfsTest):
         n2.kill_corosync()
         events.expect("cluster", quorate=0)
 
-    def test_a_node_of_the_first_release_harms_nothing(self):
-        self.nodes[2].build = first_release()
+    def test_a_node_of_the_previous_release_harms_nothing(self):
+        self.nodes[2].build = previous_release()
         n1, n2, n3 = self.start_all()
         wait_until(lambda: n1.d.request("GET", "/nodes/n3/workers").status == 200, "n1 can ask n3", 60)
         events = listen(self, n1.d)

@@ -17,7 +17,7 @@ from fencecase import SERVER
 from hangfs import HangFs
 from harness import REPO, DaemonTest, main, needs_program, qemu_img_info, qemu_reads, qemu_write, run, tmpfs, wait_until
 from qemuguest import QemuGuest
-from release import release
+from release import previous_release, release
 from separating import PATIENCE, TARGET, SeparateTest, options
 
 ISO, BACKUP = "sh:iso/setup.iso", "sh:backup/vzdump-qemu-101-2026_01_01-10_00_00.vma"
@@ -487,14 +487,17 @@ class UnknownType(SeparateTest):
 class MixedReleases(SeparateTest):
     n_nodes = 2
 
-    def test_a_node_of_0_3_0_may_stay_but_not_leave(self):
+    def test_a_node_of_the_previous_release_may_stay_but_an_older_one_blocks(self):
         old = release("0.3.0")
         self.begin()
         self.add_guest(101)
         self.first.d.stop()
         self.first.start(build=old)
         self.wait_cluster(self.nodes)
-        self.assertIn("node 'n1' runs an older release", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
+        self.assertIn("node 'n1' runs storaged 0.3.0", self.node.d.pvesm("separate", "plan", "n1", *options(TARGET), check=False).out)
+        self.first.d.stop()
+        self.first.start(build=previous_release())
+        self.wait_cluster(self.nodes)
         for phase in "prepare", "move", "detach":
             self.separate(phase)
         self.revoke()

@@ -3,7 +3,6 @@
 """A volume has one lease under all its ids, holds that all nodes see, and a lock of its own."""
 import concurrent.futures
 import contextlib
-import json
 import os
 import sys
 import unittest
@@ -11,8 +10,8 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from clusterfs import ClusterfsTest, clusterfs_is_possible
-from harness import BUILD, main, qemu_reads, qemu_write, run, wait_until
-from release import ReleaseNode, release
+from harness import main, qemu_reads, qemu_write, run, wait_until
+from release import ReleaseNode, previous_release
 
 NAME = "100/vm-100-disk-0.qcow2"
 
@@ -46,13 +45,6 @@ class OneWriter(ClusterfsTest):
 
     def records(self, kind):
         return [path for path in Path(self.n2.pve, "priv/storaged", kind).rglob("*") if path.is_file()]
-
-    def restart(self, node, build):
-        node.d.stop()
-        node.build = build
-        node.start()
-        record = Path(self.n1.pve, f"priv/storaged/fencing/node-{node.name}.json")
-        wait_until(lambda: ("volume-locks" in json.loads(record.read_text(encoding="utf-8"))) == (build == BUILD), "it has announced itself")
 
     def test_all_ids_have_one_lease(self):
         n1, n2, n3 = self.nodes
@@ -202,9 +194,9 @@ class OneWriter(ClusterfsTest):
             command.result()
         return has_waited
 
-    def test_the_lock_is_the_volumes_unless_a_member_is_older(self):
+    def test_the_lock_is_the_volumes_also_beside_the_previous_release(self):
         n1, _, n3 = self.nodes
-        old = release("0.3.0")
+        old = previous_release()
         wait_until(lambda: not self.waits_for("storage-one", "deactivate", self.volid), "all nodes have announced themselves", 60)
         with self.locked("storage-one"):
             n1.d.pvesm("snapshot", "add", self.volid, "s1")
@@ -216,23 +208,15 @@ class OneWriter(ClusterfsTest):
         self.assertTrue(self.waits_for("storaged-volume-twin:100:vm-100-disk-0.qcow2", "deactivate", self.volid))
         self.assertTrue(self.waits_for("storage-one", "free", n1.d.alloc("one", 101)))
 
-        self.restart(n3, old)
-        wait_until(lambda: self.waits_for("storage-twin", "deactivate", self.volid), "n1 takes the locks that 0.3.0 knows", 60)
+        n3.d.stop()
+        n3.build = old
+        n3.start()
         wait_until(n3.quorate, "n3 has quorum")
+        self.assertFalse(self.waits_for("storage-twin", "activate", self.volid))
+        self.denied(n3, "is active on node 'n1'", "activate", f"twin:{NAME}")
+        n1.d.pvesm("deactivate", self.volid)
         n3.d.pvesm("activate", f"twin:{NAME}")
         self.denied(n1, "is active on node 'n3'", "activate", self.volid)
-        n3.d.pvesm("deactivate", f"twin:{NAME}")
-
-        with self.subTest("two holders that 0.3.0 has made"):
-            n1.d.pvesm("activate", self.volid)
-            n3.d.pvesm("activate", f"twin:{NAME}")
-            self.denied(n1, "on both node 'n1' and node 'n3'", "activate", self.volid)
-            n1.d.pvesm("deactivate", self.volid)
-            n3.d.pvesm("deactivate", f"twin:{NAME}")
-            self.assertEqual(self.records("leases"), [])
-
-        n3.d.stop()
-        self.assertTrue(self.waits_for("storage-one", "activate", self.volid), "n3 may come back")
 
 
 if __name__ == "__main__":

@@ -145,7 +145,7 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         if (!there)
                 abort();
         *there = (There) { fn, userdata };
-        play_reply(on_there, there, answer_of(str_eq(path, "/doctor") ? 3 : 4), "%s %s", call->node, path);
+        play_reply(on_there, there, answer_of(str_eq(path, "/doctor?shared=0") ? 3 : 4), "%s %s", call->node, path);
         return 0;
 }
 

@@ -169,7 +169,7 @@ static void a_silent_domain_may_have_a_new_disk(void **state)
         assert_int_equal(in_use_check(&v, "st:100/vm-100-disk-1.raw", IN_USE_FREE, &err), 0);
 }
 
-static void the_answer_of_an_older_node_is_understood(void **state)
+static void a_guest_in_a_journal_of_0_2_0_is_understood(void **state)
 {
         AUTO_JSON *o = json_tokener_parse(
                 "{\"id\":\"100\",\"node\":\"n2\",\"owner\":\"pve\",\"vmid\":100,\"running\":1,\"pid\":7,"
@@ -186,34 +186,15 @@ static void the_answer_of_an_older_node_is_understood(void **state)
         assert_int_equal(in_use_judge(&g, "st:d", IN_USE_FREE, NULL, NULL), IN_USE_WARN);
 }
 
-static void an_old_node_keeps_what_it_cannot_switch(void **state)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO(guest_deinit) Guest told = make_guest("scsi0: " VOLID "\n", STOPPED);
-        AUTO(guest_deinit)
-        Guest conf = make_guest("scsi0: " VOLID "\nhookscript: st:snippets/hook.pl\nvmstatestorage: st\n"
-                                "args: -hdb /srv/images/100/vm-100-disk-9.raw\n",
-                                STOPPED);
-
-        (void) state;
-        assert_int_equal(inventory_add_untold_needs(&told, &conf), 0);
-        assert_int_equal(in_use_judge(&told, VOLID, IN_USE_MOVE, NULL, &err), IN_USE_SWITCH);
-        assert_int_equal(in_use_judge(&told, "st:100/vm-100-disk-9.raw", IN_USE_MOVE, NULL, &err), IN_USE_REFUSE);
-        assert_int_equal(in_use_judge(&told, "st:snippets/hook.pl", IN_USE_MOVE, NULL, &err), IN_USE_REFUSE);
-        assert_non_null(strstr(err.text, "upgrade it"));
-        assert_string_equal(told.state_storage, "st");
-}
-
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_kind_of_reference_is_read),
-                cmocka_unit_test(an_old_node_keeps_what_it_cannot_switch),
                 cmocka_unit_test(a_mapping_has_a_path_for_each_node),
                 cmocka_unit_test(verdicts),
                 cmocka_unit_test(a_silent_domain_may_have_a_new_disk),
                 cmocka_unit_test(a_template_moves_before_its_clones_and_outlasts_them),
-                cmocka_unit_test(the_answer_of_an_older_node_is_understood),
+                cmocka_unit_test(a_guest_in_a_journal_of_0_2_0_is_understood),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,9 +18,9 @@
 
 typedef struct Node {
         bool is_blocked, has_map, has_disks;
-        bool has_no_path, is_old; /* its map has lost all paths; it runs 0.1 */
-        unsigned size, map_size;  /* of the paths, of the map */
-        const char *extra;        /* more members of its LUN */
+        bool has_no_path;        /* its map has lost all paths */
+        unsigned size, map_size; /* of the paths, of the map */
+        const char *extra;       /* more members of its LUN */
 } Node;
 
 static Node nodes[3];  /* n1 and n2 */
@@ -58,7 +58,7 @@ static char *perform(unsigned n, const char *request)
                      strstr(request, nodes[2].has_no_path ? "all" : "2:0:0:5"));
                 node->has_disks = is_mapped;
                 (void) str_printf(&text, "{\"seen\":[%s]%s}", is_mapped ? "\"1:0:0:5\"" : "",
-                                  strstr(request, "all") && !node->is_old ? ",\"scans\":2" : "");
+                                  strstr(request, "all") ? ",\"scans\":2" : "");
         } else if (str_skip(action, "lun-unblock")) {
                 node->is_blocked = false;
                 node->has_map = node->has_disks && strstr(request, "gone=0");
@@ -266,20 +266,6 @@ static void remove_an_empty_map(void **state)
         assert_string_equal(run(lun_remove), "OK");
         assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove places=all,all") UNBLOCK("1"));
         assert_string_equal(journal_step(), "");
-}
-
-/* Version 0.1 scans only the other node's paths, whose numbers may mean nothing there. */
-static void remove_an_empty_map_of_an_old_node(void **state)
-{
-        (void) state;
-        is_mapped = false;
-        nodes[2].has_no_path = nodes[2].is_old = true;
-        assert_contains(run(lun_remove), "node n2 can't check whether LUN " WWID " is gone");
-        assert_string_equal(play->calls.data, LOOK TAKEN BOTH("lun-prove places=all,1:0:0:5"));
-        assert_string_equal(journal_step(), "prove");
-        nodes[2].is_old = false;
-        assert_string_equal(run(lun_remove), "OK");
-        assert_string_equal(result("step"), "gone");
 }
 
 static void remove_still_mapped(void **state)
@@ -584,7 +570,6 @@ int main(void)
                 cmocka_unit_test_setup_teardown(remove_in_order, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_already_unmapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_an_empty_map, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(remove_an_empty_map_of_an_old_node, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_still_mapped, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_refused_by_checks, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(remove_forced_or_without_paths, setup, nodes_teardown),

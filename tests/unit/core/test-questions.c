@@ -18,14 +18,9 @@ static int fail_code;
 
 static char *nodes_answer(unsigned node, const char *request)
 {
-        static unsigned n_inventories;
-
-        if (str_eq(request, "luns")) {
-                if (node == 2 && fail_code && n_inventories++ % 2) /* an older node answers the second question */
-                        play->fails[0] = NULL;
-                return strdup("{\"luns\":[{\"wwid\":\"3600\",\"state\":\"degraded\",\"paths\":[{\"dev\":\"sda\","
-                              "\"usable\":1},{\"dev\":\"sdb\",\"usable\":0}]}]}");
-        }
+        (void) node;
+        if (str_eq(request, "luns"))
+                return strdup("{\"luns\":[],\"links\":[]}");
         if (str_eq(request, "content"))
                 return strdup("[{\"content\":\"iso\",\"size\":5}]");
         if (strstr(request, "mark=look") && !misses_mark)
@@ -87,7 +82,6 @@ static int list_summaries(Job *j, void *data, json_object **ret, struct storaged
 
 static void summary(Core *c)
 {
-        play->fail_code = fail_code;
         job_begin(c, &(JobSpec) { .name = "list", .id = "LUNs", .run = list_summaries }, play_on_end, NULL);
 }
 
@@ -110,17 +104,13 @@ static void trial_always_removes_its_mark(void **state)
         assert_contains(play->calls.data, "mark=remove");
 }
 
-static void older_nodes(void **state)
+static void a_node_that_cannot_try_fails_the_trial(void **state)
 {
         (void) state;
         nodes_refuse = "n2";
         assert_contains(result_of(trial), "{\"ok\":0");
         fail_code = -ENOENT;
-        assert_contains(result_of(trial), "NODE_TOO_OLD");
-        assert_true(json_get_bool(play->result, "ok", false));
-        fail_code = -EINVAL;
-        assert_contains(result_of(summary), "\"n2\":{\"state\":\"degraded\",\"lost\":[{\"dev\":\"sdb\"}]}");
-        assert_string_equal(play->calls.data, "n2 luns\nn1 luns\nn2 luns\n");
+        assert_contains(result_of(trial), "{\"ok\":0");
 }
 
 static void volumes_are_counted_once(void **state)
@@ -150,7 +140,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(trial_always_removes_its_mark, setup, nodes_teardown),
-                cmocka_unit_test_setup_teardown(older_nodes, setup, nodes_teardown),
+                cmocka_unit_test_setup_teardown(a_node_that_cannot_try_fails_the_trial, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(volumes_are_counted_once, setup, nodes_teardown),
                 cmocka_unit_test_setup_teardown(storaged_ends_at_each_wait, setup, nodes_teardown),
         };

@@ -19,6 +19,7 @@
 #include "core/ha/store/fenceable.h"
 #include "core/members/services.h"
 #include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
 #include "core/volume/held.h"
 #include "host/guest-process.h"
 #include "wire/volname.h"
@@ -216,7 +217,8 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
                     r->is_managed)
                         return true;
         }
-        return ha_has_older_node(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
+        /* A manager that is too old does not know the standby, and would take this node for reset. */
+        return !releases_are_announced(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
 }
 
 /* If the node died with the lease of an HA guest, only its reset would free that. */

@@ -654,7 +654,7 @@ static int migrate_with_snapshots(Job *j, Resident *r, enum migration_outcome *r
         MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken, .userdata = r };
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *snapshots = NULL;
-        int n = ha_has_older_node(r->core) ? 0 : job_domain_get_published_snapshots(j, r->uuid.text, &snapshots, err);
+        int n = job_domain_get_published_snapshots(j, r->uuid.text, &snapshots, err);
 
         if (n >= 0 && snapshots) {
                 definition_forget(r->core, r->guest.id);

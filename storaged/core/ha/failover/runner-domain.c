@@ -14,6 +14,7 @@
 #include "core/guest/volumes.h"
 #include "core/ha/store/identity.h"
 #include "core/ha/store/store.h"
+#include "core/nodes/releases.h"
 #include "core/storage/storage.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
@@ -162,11 +163,13 @@ static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct sto
         return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
+/* The guard of a node that is too old replaces no note, so the note might be from an earlier run of the guest. */
 static bool has_guards_note(const Core *c, const char *uuid)
 {
         AUTO(freep) char *mark = NULL;
 
-        return !ha_has_older_node(c) && str_printf(&mark, GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid) >= 0 &&
+        return releases_are_announced(c) &&
+               str_printf(&mark, GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid) >= 0 &&
                inventory_has_file(c, mark);
 }
 

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A release without HA lacks the route that is asked here, and so gives itself away. */
 #include "core/ha/failover/setup.h"
 
 #include <fcntl.h>
@@ -11,6 +10,7 @@
 #include "core/fencing/upkeep.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
+#include "core/nodes/releases.h"
 #include "core/pve/host.h"
 #include "core/storage/definition.h"
 
@@ -61,10 +61,21 @@ static HaSetupNode read_answer(const HaView *v, int node, const Answers *answers
                                                json_get_int(a->data, "pacemaker", 0),
                                                !json_get_int(a->data, "watchdog", 0),
                                                json_get_int(a->data, "watchdog-busy", 0) };
-                if (a->err.code == -ENOENT || a->err.code == -EOPNOTSUPP)
-                        n.answer = HA_SETUP_OLD;
         }
         return n;
+}
+
+/* Only a node that has just answered is asked, so that a silent one costs no second timeout. */
+static bool is_too_old(Job *j, const char *node, const Answers *answers)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (release_is_announced(job_get_core(j), node))
+                return false;
+        VEC_EACH (a, answers)
+                if (str_eq(a->node, node) && !a->is_local && a->err.code != -ETIMEDOUT && a->err.code != -EHOSTDOWN)
+                        return job_release_check(j, node, &ignored) == -EOPNOTSUPP;
+        return false;
 }
 
 int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged_error *err)
@@ -83,8 +94,11 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
         r = job_check_stop(j, err);
         if (r < 0)
                 return r;
-        for (int i = 0; i < v->store.policy.n_nodes; i++)
+        for (int i = 0; i < v->store.policy.n_nodes; i++) {
                 nodes[i] = read_answer(v, i, &answers);
+                if (is_too_old(j, nodes[i].name, &answers))
+                        nodes[i].answer = HA_SETUP_OLD;
+        }
         setup.is_fencing_automatic = roster.options.is_automatic;
         setup.fencing_error = roster.options.error;
         setup.is_cluster = membership_is_cluster(c->members);

@@ -9,7 +9,7 @@ typedef struct HaSetupNode {
         const char *name;
         enum {
                 HA_SETUP_SILENT, /* it does not answer, and has never taken part in HA */
-                HA_SETUP_OLD,    /* its release has no gate */
+                HA_SETUP_OLD,    /* its release is too old (core/nodes/releases.h) */
                 HA_SETUP_KNOWN,
         } answer;
         bool is_proxmox, has_pacemaker, lacks_watchdog, is_watchdog_busy;

@@ -467,18 +467,6 @@ int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error 
 
 /* --- questions */
 
-/* It is known by its lack of volume locks. */
-bool ha_has_older_node(const Core *c)
-{
-        size_t n = 0;
-        const Member *members = membership_get_members(c->members, &n);
-
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-locks", false))
-                        return true;
-        return false;
-}
-
 const char *ha_resource_get_name(const HaSection *resource)
 {
         return resource->domain ?: strchr(resource->id, ':') + 1;

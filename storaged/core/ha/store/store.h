@@ -87,5 +87,3 @@ bool ha_store_has_same_policy(const HaStore *a, const HaStore *b);
 bool ha_is_used(const Core *c);
 /* When that changes, every duty gets a DUTY_ON_FILE event for ha/resources.cfg. */
 extern const Duty ha_use_duty;
-/* Whether a member may run 0.3.0, which knows neither the standby nor the copies of UEFI variables and TPM state. */
-bool ha_has_older_node(const Core *c);

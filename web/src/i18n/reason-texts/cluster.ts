@@ -31,9 +31,9 @@ export const cluster: ReasonTexts = {
     "вузол '{node}' не відповідає: перевірте, чи працює там storaged і чи доступний порт {port}",
   ],
   NODE_TOO_OLD: [
-    "auf Knoten '{node}' läuft ein älterer storaged, der Speicher nicht testen kann",
-    "节点 '{node}' 的 storaged 版本较旧，无法测试存储",
-    "на вузлі '{node}' старіший storaged, який не вміє перевіряти сховище",
+    "auf Knoten '{node}' läuft storaged {version}, zu alt für diesen Cluster: auf {previous} oder neuer aktualisieren",
+    "节点 '{node}' 运行的 storaged {version} 对此集群而言过旧：请升级到 {previous} 或更高版本",
+    "на вузлі '{node}' працює storaged {version}, застарий для цього кластера: оновіть до {previous} або новішого",
   ],
   NO_QUORUM: [
     "kein Quorum: Knoten '{node}' erreicht {count} von {total} Knoten, sich selbst mitgezählt; nichts wurde geändert, mit der Mehrheit geht es wieder",

@@ -147,7 +147,7 @@ export function troublesOfStorage(storage: Storage): Trouble[] {
     };
   });
   if (!attention || found.some(({ state }) => state === attention)) return found;
-  // Nodes that see different data, and nodes of the previous release, report no problem.
+  // Nodes that see different data report no problem.
   return [
     {
       key: id,

@@ -8,7 +8,7 @@ import { useStorages } from '../storages/use-storages';
 import { Holders } from './holders';
 import { command, isDiskContent, type Site } from './site';
 import { t } from './texts';
-import { ifUnused, UseCell, type Uses, useUses, whyKept } from './uses';
+import { UseCell, useUses, whyKept } from './uses';
 import type { DialogProps } from './volume-dialogs';
 
 /** The newest backup of a guest on the storages that answer. */
@@ -25,8 +25,8 @@ function LastBackup({ vmid }: { vmid: number }) {
   return listings.some(({ isPending }) => isPending) ? '…' : t('noBackup');
 }
 
-export const removeVolume = ({ route }: Site, { volid }: Volume, uses: Uses) =>
-  finished(request('DELETE', route + path`/content/${volid}`, ifUnused(uses)));
+export const removeVolume = ({ route }: Site, { volid }: Volume) =>
+  finished(request('DELETE', route + path`/content/${volid}`, { 'if-unused': true }));
 
 export function RemoveVolume({ site, volume, onClose }: DialogProps) {
   const uses = useUses(site);
@@ -41,7 +41,7 @@ export function RemoveVolume({ site, volume, onClose }: DialogProps) {
       typeToConfirm={isDisk ? name : undefined}
       onClose={onClose}
       obstacle={site.obstacle('Datastore.Allocate') ?? whyKept(volume, uses)}
-      run={() => removeVolume(site, volume, uses)}
+      run={() => removeVolume(site, volume)}
       command={command(site, 'free', volume.volid)}
     >
       {!site.storage.isShared && <b>{t('onNode', { node: site.status.node })}</b>}

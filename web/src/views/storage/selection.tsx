@@ -34,7 +34,7 @@ function RemoveAll({ site, volumes, onClose }: Omit<Props, 'onClear'> & { onClos
   async function run() {
     setRunning(true);
     for (const [index, volume] of left.entries()) {
-      await removeVolume(site, volume, uses);
+      await removeVolume(site, volume);
       setLeft(left.slice(index + 1));
     }
   }

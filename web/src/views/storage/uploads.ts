@@ -88,30 +88,25 @@ async function sendRest(upload: Upload, signal: AbortSignal, { checkpoint }: Par
   const params = { content, ...checksumParams(checksum) };
   const form = new FormData();
   const onProgress = meter(upload, offset);
-  // A node of release 0.2.0 takes a stream only from its beginning.
-  if (checkpoint === undefined) for (const [name, value] of Object.entries(params)) form.set(name, value);
   // Chromium sends a whole file with half the work of a slice.
   form.set('filename', offset > 0 ? file.slice(offset) : file, filename);
-  await (checkpoint === undefined
-    ? sendForm(`${route}/upload`, { sync: true }, form, signal, onProgress)
-    : sendForm(
-        `${route}/partial-rest`,
-        { ...params, key: keyOf(file), offset, size: file.size },
-        form,
-        signal,
-        onProgress,
-      ));
+  await sendForm(
+    `${route}/partial-rest`,
+    { ...params, key: keyOf(file), offset, size: file.size },
+    form,
+    signal,
+    onProgress,
+  );
 }
 
 /** Browsers miss an answer that comes while they send. An empty piece brings out a lack of space. */
 async function askAgain(upload: Upload) {
   const state = await askOffset(upload);
-  if (state.checkpoint !== undefined)
-    await send(
-      `${upload.route}/partial`,
-      { ...paramsOf(upload), offset: state.offset, size: upload.file.size },
-      { method: 'PUT' },
-    );
+  await send(
+    `${upload.route}/partial`,
+    { ...paramsOf(upload), offset: state.offset, size: upload.file.size },
+    { method: 'PUT' },
+  );
   return state;
 }
 

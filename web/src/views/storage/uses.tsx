@@ -36,10 +36,6 @@ export function useUses({ route, isWorking, storage }: Site) {
 
 export type Uses = ReturnType<typeof useUses>;
 
-/** A node of release 0.2.0 knows neither the uses nor `if-unused`. */
-export const ifUnused = ({ error }: Uses) =>
-  error && [404, 501].includes(error.status) ? {} : { 'if-unused': true };
-
 const guestOf = ({ guest, name }: VolumeUse) =>
   (name && name !== guest ? `${guest} ${name}` : guest) ?? t('hiddenGuest');
 const slotOf = ({ slot, section }: VolumeUse) => (section ? `${slot} (${section})` : slot);

@@ -11,7 +11,7 @@ import { shortName } from '../storages/names';
 import { command, type Site } from './site';
 import { sizeParam } from './size-param';
 import { t } from './texts';
-import { ifUnused, tellUse, useUses, whyOwnerStays } from './uses';
+import { tellUse, useUses, whyOwnerStays } from './uses';
 
 export interface DialogProps {
   site: Site;
@@ -104,10 +104,9 @@ export function useGuestsNode({ site, ...props }: DialogProps) {
 }
 
 export function MakeTemplate(props: DialogProps) {
-  const uses = useUses(props.site);
   return (
     <Dialog
-      {...volumeTask(props, t('template'), 'POST', 'template', ifUnused(uses))}
+      {...volumeTask(props, t('template'), 'POST', 'template', { 'if-unused': true })}
       danger
       command={command(props.site, 'template', props.volume.volid)}
     >

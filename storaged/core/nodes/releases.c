@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/nodes/releases.h"
+
+#include <string.h>
+
+#include "base/macro.h"
+#include "base/vec.h"
+#include "cluster/membership.h"
+#include "core/nodes/everywhere.h"
+#include "core/nodes/node-call.h"
+#include "wire/json.h"
+
+/* {NODE: version} of the nodes whose last answer was that of a release that is too old. */
+static json_object *old_versions;
+
+bool release_is_too_old(const char *version)
+{
+        return version && strverscmp(version, RELEASE_PREVIOUS) < 0;
+}
+
+/* Releases before 0.4.0 rewrite their record without this flag when they start. */
+bool release_is_announced(const Core *c, const char *node)
+{
+        return json_get_bool(json_get(c->node_records, node), "volume-locks", false);
+}
+
+bool releases_are_announced(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !release_is_announced(c, m->name))
+                        return false;
+        return true;
+}
+
+int release_check(const Core *c, const char *node, struct storaged_error *err)
+{
+        const char *version = json_get_string(old_versions, node);
+        const Member *m = version ? membership_find(c->members, node) : NULL;
+
+        if (!m || !m->is_online)
+                return 0;
+        return error_set(err, -EOPNOTSUPP,
+                         "node '%s' runs storaged %s, which is too old for this cluster: upgrade it to %s or newer",
+                         node, version, RELEASE_PREVIOUS);
+}
+
+int releases_check(const Core *c, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (release_check(c, m->name, err) < 0)
+                        return -EOPNOTSUPP;
+        return 0;
+}
+
+/* `answer` is that of GET /clock, which has the version in every release. NULL: the node has not answered. */
+static int note_answer(const char *node, json_object *answer, struct storaged_error *err)
+{
+        const char *version = json_get_string(answer, "version");
+
+        if (!release_is_too_old(version)) {
+                if (old_versions)
+                        json_object_object_del(old_versions, node);
+                return 0;
+        }
+        if (!old_versions)
+                old_versions = json_object_new_object();
+        if (!old_versions || json_add_string(old_versions, node, version) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+int job_release_check(Job *j, const char *node, struct storaged_error *err)
+{
+        const NodeCall call = { .node = node, .method = "GET", .path = { "clock" } };
+        AUTO_JSON *answer = NULL;
+        int r = job_node_call(j, &call, &answer, err);
+
+        if (r < 0)
+                return r;
+        r = note_answer(node, answer, err);
+        if (r < 0)
+                return r;
+        return release_check(job_get_core(j), node, err);
+}
+
+/* A node that was too old is asked until it answers otherwise, whatever its record says by now. */
+static bool needs_asking(const Core *c, const Member *m)
+{
+        return m->is_online && !m->is_local && (!release_is_announced(c, m->name) || json_get(old_versions, m->name));
+}
+
+static int ask_members(Job *j, void *data, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        EverywhereCall call = { .method = "GET", .path = "/clock" };
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        (void) data;
+        for (const Member *m = members; m < members + n; m++)
+                if (needs_asking(c, m) && strlist_adds(&nodes, m->name) < 0)
+                        return error_oom(err);
+        if (nodes.n == 0)
+                return 0;
+
+        call.nodes = (const char *const *) nodes.items;
+        (void) job_ask(j, &call, &answers, &ignored); /* a node without storaged is no failure */
+        VEC_EACH (answer, &answers)
+                if (note_answer(answer->node, answer->data, err) < 0)
+                        return err->code;
+        return DUTY_E_AGAIN;
+}
+
+/* It repeats because nothing tells when storaged starts or stops on such a node. Changed records wake it, too. */
+const Duty releases_duty = {
+        .name = "ask",
+        .id = "releases",
+        .wake_on = DUTY_ON_MEMBERS,
+        .delay_usec = USEC_PER_SEC, /* a node that has just come announces itself meanwhile */
+        .run = ask_members,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 5 * USEC_PER_SEC,
+};

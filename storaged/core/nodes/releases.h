@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Which members run a release that this one can work with. A cluster mixes only this release and the previous one.
+ *
+ * A member is in one of three states:
+ * - announced: its record for fencing shows the previous release or a newer one.
+ * - too old: it is online, and its storaged answers with an older version. The node is reported, and whatever needs its
+ *   cooperation is refused.
+ * - unknown: it is offline, has just joined, or only votes. Nothing is refused because of it. But an old storaged may
+ *   start there at any moment, so callers take the precautions that are safe beside every release.
+ */
+#include "core/job/duty.h"
+
+#define RELEASE_PREVIOUS "0.4.0"
+
+/* Whether storaged of that version is older than the previous release. NULL is not. */
+bool release_is_too_old(const char *version);
+
+bool release_is_announced(const Core *c, const char *node);
+/* Whether all other members are announced, including those that are offline. */
+bool releases_are_announced(const Core *c);
+
+/* -EOPNOTSUPP, with the way to upgrade it, if the node was too old when it was last asked. `err` may be NULL. */
+int release_check(const Core *c, const char *node, struct storaged_error *err);
+/* The same for all members. */
+int releases_check(const Core *c, struct storaged_error *err);
+/* Asks the node now. Returns the error of release_check(), or that of the call if the node does not answer. */
+int job_release_check(Job *j, const char *node, struct storaged_error *err);
+
+/* Asks the online members that are not announced for their version, for as long as there are any. */
+extern const Duty releases_duty;
