@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "cli/output.h"
+#include "cli/run.h"
 #include "cli/show.h"
 #include "cli/verbs.h"
 #include "wire/json.h"
@@ -153,7 +154,8 @@ const Verb monitor_verbs[] = {
           .params = add_params,
           .flags = VERB_EXACT,
           .method = "POST",
-          .path = "/cluster/monitor/targets" },
+          .path = "/cluster/monitor/targets",
+          .run = run_add },
         { .name = "notify list",
           .text = "List notification targets.",
           .params = no_params,
@@ -173,7 +175,8 @@ const Verb monitor_verbs[] = {
           .params = set_params,
           .flags = VERB_EXACT,
           .method = "PUT",
-          .path = "/cluster/monitor/targets/{name}" },
+          .path = "/cluster/monitor/targets/{name}",
+          .run = run_add },
         { .name = "notify test",
           .text = "Send a test notification. Any node may send alarms, so test each one.",
           .params = test_params,

@@ -228,6 +228,15 @@ class Notify(DaemonTest):
         for path in (TARGETS, "/cluster/monitor"):
             openapi.check("GET", path, self.d.request("GET", path).json)
 
+    def test_a_password_without_a_value_is_asked_for(self):
+        def enter(password, *words):
+            """In a session of its own, pvesm has no terminal and reads standard input."""
+            run("setsid", "--wait", BUILD + "/pvesm", "notify", *words, env=self.d.env, stdin=f"{password}\n".encode())
+            self.assertIn(f"\tpassword {password}\n", self.text())
+        enter("first one", "add", "smtp", "mail", "--server", "127.0.0.1", "--username", "ann", "--password",
+              "--from-address", "storaged@example.org", "--mailto", "a@example.org")
+        enter("second one", "set", "mail", "--password")
+
     def test_a_script_reports_its_failure(self):
         self.d.post(TARGETS, type="script", name="sms", path=self.tmp + "/sms")
         self.assert_fails("sms", self.tmp + "/sms")
