@@ -6,6 +6,9 @@
  * its names; then the action `reap` frees the space, under the lock again. After a crash in between there are hidden
  * volumes that still take space; wipe-leftovers.c or the next removal on this node finishes them.
  *
+ * Proxmox VE, whose requests have `reclaim`, waits only for a limited time, and its own code wipes in the background.
+ * So its request ends after the first step, and wipe-leftovers.c does the other two.
+ *
  * Likewise, the action `purge` of RBD deletes the data of a removed volume without the lock.
  */
 #include "core/volume/volume-job.h"
@@ -124,6 +127,10 @@ bool volume_wipe_begin(VolumeJob *j)
 
         if (!purges && (!removes_data(j) || !wipe_is_wanted(s)))
                 return false;
+        if (!purges && json_get_bool(j->args, "reclaim", false)) {
+                wipe_leftovers_soon(j->core);
+                return false;
+        }
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);
         if (purges) {

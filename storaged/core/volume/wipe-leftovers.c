@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The storage itself records which volumes this node has removed and not yet wiped, so the daemon keeps no record. It
- * runs the plugin's actions `wipe` and `reap` after its start, after a removal has failed, and once an hour.
+ * runs the plugin's actions `wipe` and `reap` after its start, after a removal that has failed or has not waited for
+ * the wipe, and once an hour.
  */
 #include "core/volume/wipe-leftovers.h"
 
@@ -85,7 +86,7 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
         storage_touch(c, id);
         if (r < 0)
                 return r;
-        log_info("storage '%s': finished the interrupted removal of %s", id, names);
+        log_info("storage '%s': finished the removal of %s", id, names);
         return DUTY_E_AGAIN;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Finishes the zeroing or discarding of removed volumes (volume-wipe.c) after an interruption. */
+/* Finishes the zeroing or discarding of removed volumes (volume-wipe.c) in the background. */
 #include "core/config/config.h"
 #include "core/job/duty.h"
 
@@ -8,7 +8,7 @@
 
 /* Whether the storage zeroes or discards a removed volume before it frees the space. `s` may be NULL. */
 bool wipe_is_wanted(const StorageConfig *s);
-/* A removal has failed, so it may have left a volume to wipe. */
+/* A removal may have left a volume to wipe, because it has failed or has not waited for that. */
 void wipe_leftovers_soon(Core *c);
 
 extern const Duty wipe_leftovers_duty;

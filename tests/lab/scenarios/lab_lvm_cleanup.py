@@ -9,6 +9,13 @@ from harness import main, wait_until
 from labthin import MIB, PATIENCE, ThinCase
 from labkit import san
 
+DELETE = """import socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect("/run/storaged/api.sock")
+s.sendall(f"DELETE {sys.argv[1]} HTTP/1.0\\r\\n\\r\\n".encode())
+reply = s.makefile().read()
+assert reply.split()[1] == "200", reply"""
+
 
 class Cleanup(ThinCase):
     KIND = "cu"
@@ -90,6 +97,15 @@ class Cleanup(ThinCase):
         self.assertGreater(self.freed_by(f"pvesm snapshot remove {volume} one"), 15)
         self.assertGreater(self.freed_by(f"pvesm free {volume}"), 30)
         self.assertEqual(self.lv_sizes(), {})
+
+    def test_a_removal_by_proxmox_ve_is_wiped_in_the_background(self):
+        self.set_until_the_end("on-volume-remove", "discard=1")
+        volume = self.written_volume(116)
+        before = self.on_array()
+        path = f"/api2/json/nodes/localhost/storage/ibm/content/{volume}?reclaim=1&sync=1"
+        self.assertIn("del-vm-116-disk-0", self.sh(f"python3 -c '{DELETE}' '{path}' && lvs ibm"))
+        wait_until(lambda: not self.lv_sizes(), "the space is free", PATIENCE, 3)
+        self.assertGreater(before - self.on_array(), 15)
 
     def test_discard_holds_no_lock_and_is_finished_after_a_crash(self):
         self.set_until_the_end("on-volume-remove", "discard=1")
