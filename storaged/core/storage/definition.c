@@ -658,10 +658,29 @@ static void begin_follow_up(void *data)
                   on_followed_up, NULL);
 }
 
+/* Proxmox VE can't pass on `--shared 0`, so the user may have asked for the opposite. */
+static void tell_why_shared(Edit *e)
+{
+        AUTO(freep) char *text = NULL;
+        int r;
+
+        if (e->sharing.locking[0])
+                r = str_printf(&text, "storage '%s' is added as shared, because its volume group has %s locks", e->id,
+                               e->sharing.locking);
+        else
+                r = str_printf(&text,
+                               "storage '%s' is added as shared, because other nodes can reach its volume group. If "
+                               "each node has its own group of that name, run `storagectl set %s --shared 0`",
+                               e->id, e->id);
+        if (r >= 0)
+                (void) strlist_adds(&e->defining.warnings, text);
+}
+
 static int announce_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Edit *e = data;
         const StorageConfig *s;
+        bool is_inferred;
         int r = e->secrets.n > 0 ? error_set(err, -EINVAL, "storage '%s': secrets can't be announced", e->id)
                                  : draft(j, e, err);
 
@@ -672,7 +691,8 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
         if (r < 0 || !(e->sharing.is_meant || storage_is_thin(s)))
                 return r;
         e->is_partly_reached = e->sharing.unreached[0] != '\0';
-        if (!s->is_shared && (e->sharing.is_meant || e->sharing.is_reached_twice))
+        is_inferred = !s->is_shared && (e->sharing.is_meant || e->sharing.is_reached_twice);
+        if (is_inferred)
                 r = make_shared(e, err);
         if (r >= 0)
                 r = check(j, e, err);
@@ -681,6 +701,8 @@ static int announce_run(Job *j, void *data, json_object **ret, struct storaged_e
                 e->defining.id = NULL;
                 return r;
         }
+        if (is_inferred)
+                tell_why_shared(e);
         *ret = make_reply(e);
         return json_add_bool01(*ret, "shared", e->defining.storage->is_shared) < 0 ? error_oom(err) : 0;
 }

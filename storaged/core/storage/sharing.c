@@ -3,7 +3,8 @@
  * A storage without `shared` has its locks and leases on each node, and Proxmox VE migrates its disks by copying them.
  * Both are wrong for data that several nodes reach. Locks prove that it is meant to be shared. So does the
  * same id on the same LUNs on two nodes, and a LUN on a SAN counts even before a second node sees it. The same id
- * alone is only worth a warning, since a clone of a node has that, too.
+ * alone is only worth a warning, since a clone of a node has that, too. The LUNs say nothing about a storage that is
+ * limited to one node: the nodes that are added to it later may each have their own group of that name.
  */
 #include "core/storage/sharing.h"
 
@@ -112,7 +113,7 @@ static const char *find_unreached(const Answers *answers)
         return "";
 }
 
-void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
+void sharing_judge(const char *storage, bool is_for_one_node, const Answers *answers, Sharing *ret)
 {
         Sharing s = { 0 };
 
@@ -132,7 +133,7 @@ void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
                                         "or limit it to one node",
                                         storage, same->node, a->node, storage);
         }
-        if (!s.is_meant && is_on_shared_luns(answers)) {
+        if (!s.is_meant && !is_for_one_node && is_on_shared_luns(answers)) {
                 s.is_meant = true;
                 (void) snprintf(s.unreached, sizeof(s.unreached), "%s", find_unreached(answers));
         }
@@ -149,6 +150,7 @@ void sharing_judge(const char *storage, const Answers *answers, Sharing *ret)
 int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
+        bool is_for_one_node;
         char id[256];
         int r;
 
@@ -156,9 +158,10 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
         if (!sharing_can_be_asked(s))
                 return 0;
         (void) snprintf(id, sizeof(id), "%s", s->id);
+        is_for_one_node = s->nodes.n == 1;
         r = job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err);
         if (r >= 0)
-                sharing_judge(id, &answers, ret);
+                sharing_judge(id, is_for_one_node, &answers, ret);
         return r;
 }
 

@@ -31,5 +31,5 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
 /* The error for a storage that has locks and is asked not to be shared. */
 int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err);
 
-/* Pure: what the nodes' answers to the action `sharing` amount to. */
-void sharing_judge(const char *storage, const Answers *answers, Sharing *ret);
+/* Pure: what the nodes' answers to the action `sharing` amount to. is_for_one_node: `nodes` names exactly one. */
+void sharing_judge(const char *storage, bool is_for_one_node, const Answers *answers, Sharing *ret);

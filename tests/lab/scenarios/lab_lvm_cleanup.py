@@ -41,6 +41,11 @@ class Cleanup(ThinCase):
     def test_a_group_of_plain_vgcreate_is_shared_from_the_first_node(self):
         self.assertRegex(self.sh("pvesm show ibm"), r"shared: +1")
 
+    def test_a_storage_that_is_limited_to_one_node_stays_local(self):
+        self.addCleanup(self.sh, "pvesm remove own")
+        self.sh("pvesm add lvm own --vgname ibm --nodes $(hostname) --disable 1")
+        self.assertNotRegex(self.sh("pvesm show own"), r"shared: +1")
+
     def test_a_device_that_was_suspended_before_the_commit_keeps_its_size(self):
         volume, device = self.active_volume(100)
         self.sh(f"dmsetup table {device} | sed 's/^0 16384 /0 32768 /' | dmsetup load {device}; dmsetup suspend {device}")

@@ -47,6 +47,13 @@ class OneNode(DaemonTest):
         self.assertEqual(self.d.pvesm("add", "lvm", "plain", "--vgname", "plain").err, "")
         self.assertEqual([self.d.get("/storage/" + s).get("shared") for s in ("ibm", "off", "plain")], [1, 1, None])
 
+    def test_proxmox_ve_is_told_when_shared_is_inferred(self):
+        self.lockd.lvm("vgchange", "--addtag", "storaged-shared", "plain")
+        for storage, group, reason in ("one", "ibm", "has dlm locks"), ("two", "plain", "`storagectl set two --shared 0`"):
+            (line,) = self.d.post(f"/storage/{storage}/announce", type="lvm", vgname=group)["warnings"]
+            self.assertRegex(line, f"^storage '{storage}' is added as shared, because .*{reason}")
+        self.assertNotIn("warnings", self.d.post("/storage/three/announce", type="lvm", vgname="plain", shared=1))
+
     def test_not_shared_is_refused(self):
         self.cli_refused(self.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", "--shared", 0, check=False), text="with dlm locks")
         self.assertNotIn(b"ibm", self.d.config_text())

@@ -21,7 +21,7 @@ static Sharing judge(const char *first, const char *second)
                                { .node = "n2", .data = second ? json_tokener_parse(second) : NULL } };
         Sharing sharing;
 
-        sharing_judge("ibm", &(Answers) { .items = items, .n = second ? 2 : 1 }, &sharing);
+        sharing_judge("ibm", false, &(Answers) { .items = items, .n = second ? 2 : 1 }, &sharing);
         json_object_put(items[0].data);
         json_object_put(items[1].data);
         return sharing;
@@ -35,6 +35,24 @@ static void a_group_on_a_san_is_shared(void **state)
         assert_true(judge(UNNAMED_DISK, SAN).is_meant);
         assert_true(judge(DISK, DISK).is_meant);
         assert_string_equal(judge(SAN, SAN).unreached, "");
+}
+
+static bool is_meant_for_one_node(const char *answer)
+{
+        NodeAnswer item = { .node = "n1", .data = json_tokener_parse(answer) };
+        Sharing sharing;
+
+        sharing_judge("ibm", true, &(Answers) { .items = &item, .n = 1 }, &sharing);
+        json_object_put(item.data);
+        return sharing.is_meant;
+}
+
+static void a_san_does_not_share_a_storage_that_is_limited_to_one_node(void **state)
+{
+        (void) state;
+        assert_false(is_meant_for_one_node(SAN));
+        assert_true(is_meant_for_one_node("{'id': 'a', 'san': 1, 'locking': 'dlm'}"));
+        assert_true(is_meant_for_one_node("{'id': 'a', 'san': 1, 'shared': 1}"));
 }
 
 static void a_node_without_the_lun_is_named(void **state)
@@ -77,6 +95,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_group_on_a_san_is_shared),
+                cmocka_unit_test(a_san_does_not_share_a_storage_that_is_limited_to_one_node),
                 cmocka_unit_test(a_node_without_the_lun_is_named),
                 cmocka_unit_test(local_disks_and_namesakes_stay_local),
                 cmocka_unit_test(the_clone_of_a_node_has_a_group_of_its_own),
