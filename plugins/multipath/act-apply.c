@@ -353,9 +353,14 @@ static void enforce_grouping_policy(Apply *p)
                 cfg_has_key(&p->cfg, "path-grouping-policy") && strstr(p->dump ?: "", "\tdetect_pgpolicy ");
 }
 
+bool apply_has_site_kpartx(const Apply *p)
+{
+        return apply_has_site_default(p, "skip_kpartx") || p->hand.has_kpartx_else;
+}
+
 static int decide_partitions(Apply *p)
 {
-        if (p->cfg.n_wwids == 0 || apply_has_site_default(p, "skip_kpartx") || p->hand.has_kpartx_else)
+        if (p->cfg.n_wwids == 0 || apply_has_site_kpartx(p))
                 return 0;
         return partitions_decide(p->act, p->old_conf, &p->cfg);
 }
@@ -613,53 +618,80 @@ void apply_deinit(Apply *p)
         free(p->previous_overrides);
 }
 
-/* Sets one default in a drop-in of its own, unless the node's administrator has set it. */
-static int add_default(Act *a, const char *drop_in, const char *key, const char *value)
+/* Whether the node's administrator, or the settings that were kept for Proxmox VE, decide that default. */
+static bool is_default_decided(Act *a, const char *key)
 {
         AUTO_JSON *ignored = json_object_new_array();
         AUTO(apply_deinit) Apply p = { .act = a, .differences = ignored };
-        char dir[PATH_MAX], path[PATH_MAX], text[256];
-        int r;
+        char path[PATH_MAX];
 
         read_hand(&p);
         file_path(a, "/etc/multipath/conf.d/" DROP_IN_PREVIOUS, path);
         read_hand_file(&p, path);
-        file_path(a, drop_in, path);
-        if (keeps_default(&p, key) || access(path, F_OK) == 0)
-                return 0;
+        return keeps_default(&p, key);
+}
+
+static bool has_file(const Act *a, const char *name)
+{
+        char path[PATH_MAX];
+
+        file_path(a, name, path);
+        return access(path, F_OK) == 0;
+}
+
+/* Writes a drop-in, or removes it if `text` is NULL, and waits until multipathd has applied that. */
+static int replace_drop_in(Act *a, const char *drop_in, const char *text)
+{
+        char dir[PATH_MAX], path[PATH_MAX];
+        int r;
+
         make_directory(a, dir);
-        (void) snprintf(text, sizeof(text),
-                        "# Made by storaged for the LUNs of its volume groups.\ndefaults {\n        %s \"%s\"\n}\n",
-                        key, value);
+        file_path(a, drop_in, path);
         r = text_write(path, text);
         if (r < 0)
                 return error_set(a->err, r, "can't write %s: %s", path, strerror(-r));
+        if (a->host->root[0])
+                return 0;
+        r = daemon_tell("reconfigure", RECONFIGURE_MS, a->err);
+        return r != 0 ? r : daemon_settle(RECONFIGURE_MS, a->err);
+}
+
+/* Sets one default in a drop-in of its own, unless that exists. */
+static int add_default(Act *a, const char *drop_in, const char *key, const char *value)
+{
+        char text[256];
+
+        if (has_file(a, drop_in))
+                return 0;
+        (void) snprintf(text, sizeof(text),
+                        "# Made by storaged for the LUNs of its storages.\ndefaults {\n        %s \"%s\"\n}\n", key,
+                        value);
         json_add_int(a->reply, "changed", 1);
-        return a->host->root[0] ? 0 : daemon_tell("reconfigure", RECONFIGURE_MS, a->err) ?: daemon_settle(RECONFIGURE_MS, a->err);
+        return replace_drop_in(a, drop_in, text);
 }
 
 /*
  * Without recheck_wwid, a path that comes back gets the writes although its LUN number now belongs to another LUN. It
- * can't be set for one LUN. The drop-in of multipath.cfg has it, too.
+ * can't be set for one LUN. The drop-in of multipath.cfg has it, too. Our drop-in is read late, so it has to go when
+ * the administrator makes a setting.
  */
 int act_enable_recheck(Act *a)
 {
-        char other[PATH_MAX];
+        static const char drop_in[] = "/etc/multipath/conf.d/" DROP_IN_RECHECK;
 
-        file_path(a, "/etc/multipath/conf.d/" DROP_IN, other);
-        return access(other, F_OK) == 0
-                       ? 0
-                       : add_default(a, "/etc/multipath/conf.d/" DROP_IN_RECHECK, "recheck_wwid", "yes");
+        if (is_default_decided(a, "recheck_wwid"))
+                return has_file(a, drop_in) ? replace_drop_in(a, drop_in, NULL) : 0;
+        if (has_file(a, "/etc/multipath/conf.d/" DROP_IN)) /* it is read after ours */
+                return 0;
+        return add_default(a, drop_in, "recheck_wwid", "yes");
 }
 
 /* It affects only the LUNs whose keys multipathd is told. */
 int act_enable_keys(Act *a)
 {
-        char pid[PATH_MAX];
-
-        file_path(a, "/run/multipathd.pid", pid);
-        return access(pid, F_OK) < 0 ? 0
-                                     : add_default(a, "/etc/multipath/conf.d/" DROP_IN_KEYS, "reservation_key", "file");
+        if (!has_file(a, "/run/multipathd.pid") || is_default_decided(a, "reservation_key"))
+                return 0;
+        return add_default(a, "/etc/multipath/conf.d/" DROP_IN_KEYS, "reservation_key", "file");
 }
 
 /* Checks only the syntax of both files, not the node. */

@@ -5,11 +5,15 @@
  *
  * No LUN may change its settings because of the upgrade. So our old drop-ins get names that sort before Proxmox VE's,
  * and a setting leaves them only once something else provides it. Dropping an alias earlier would rename the map twice.
+ *
+ * A LUN with a section in multipath-storaged.cfg was allowed through storaged. It gets the two protections that an
+ * entry of Proxmox VE can't express: skip_kpartx and recheck_wwid.
  */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "multipath/apply.h"
+#include "multipath/partitions.h"
 #include "multipath/settings.h"
 #include "wire/json-rows.h"
 
@@ -96,6 +100,36 @@ static bool is_still_needed(const Handover *h, const Setting *s)
         return str_eq(s->key, "no_path_retry") && is_retry_still_needed(h, s->wwid);
 }
 
+/* Whether storaged has allowed a LUN that still has its entry. */
+static bool has_own_entry(const Apply *p)
+{
+        const char *entries = storaged_config_get(p->act->args, "entries");
+
+        for (size_t i = 0; entries && i < p->cfg.n_wwids; i++)
+                if (find_entry(entries, p->cfg.wwids[i]))
+                        return true;
+        return false;
+}
+
+/* Gives skip_kpartx to the LUNs that storaged has allowed, by the same rules as `config-apply`. */
+static int add_skip_kpartx(Handover *h)
+{
+        AUTO(freep) char *previous = NULL;
+        Apply *p = &h->apply;
+        int r;
+
+        if (!has_own_entry(p) || apply_has_site_kpartx(p) || settings_find(&h->kept, "", "skip_kpartx"))
+                return 0;
+        r = apply_read_drop_in(p, DROP_IN_PREVIOUS, &previous);
+        if (r >= 0)
+                r = partitions_decide(p->act, previous, &p->cfg);
+        for (size_t i = 0; r >= 0 && i < p->cfg.n_wwids; i++)
+                if (!settings_find(&h->kept, p->cfg.wwids[i], "skip_kpartx"))
+                        r = settings_set(&h->kept, p->cfg.wwids[i], "skip_kpartx",
+                                         p->cfg.maps_partitions[i] ? "no" : "yes", true);
+        return r;
+}
+
 static int decide_settings(Handover *h)
 {
         Apply *p = &h->apply;
@@ -107,8 +141,11 @@ static int decide_settings(Handover *h)
         if (r < 0)
                 return r;
         cfg_each_setting(&p->cfg, add_extra, h);
-        if (h->error < 0 || h->kept.n == 0)
+        if (h->error < 0)
                 return h->error;
+        r = add_skip_kpartx(h);
+        if (r < 0 || h->kept.n == 0)
+                return r;
 
         /* It may be an administrator's file of that name. What can't be read only keeps our settings for longer. */
         (void) read_settings(p, PVE_ALIASES, &h->of_pve);
@@ -156,6 +193,15 @@ static void report(const Handover *h, json_object *reply)
         json_add_int(reply, "pve", 1);
 }
 
+/* The files are in place by now, so a failure is only a warning. */
+static void enable_recheck(const Act *a)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (act_enable_recheck(&(Act) { a->host, a->args, a->reply, &why }) < 0)
+                json_add_text(a->reply, "warning", why.text);
+}
+
 int act_hand_over(Act *a)
 {
         AUTO(handover_deinit)
@@ -177,6 +223,8 @@ int act_hand_over(Act *a)
         if (r < 0)
                 return r;
         apply_reconfigure(&h.apply, is_changed);
+        if (has_own_entry(&h.apply))
+                enable_recheck(a);
         report(&h, a->reply);
         return 0;
 }

@@ -182,7 +182,7 @@ static bool changes_disks(const char *name)
         for (const struct storaged_action *a = multipath_actions; a->name; a++)
                 if (strcmp(a->name, name) == 0)
                         return !(a->flags & STORAGED_ACTION_READ) && strcmp(name, "config-apply") != 0 &&
-                               strcmp(name, "config-hand-over") != 0;
+                               strcmp(name, "config-hand-over") != 0 && strcmp(name, "config-recheck") != 0;
         return false;
 }
 

@@ -46,6 +46,8 @@ int apply_read_drop_in(const Apply *p, const char *name, char **ret);
 bool apply_has_site_default(const Apply *p, const char *key);
 /* The same for no_path_retry of a LUN. `lun` NULL: it is not there, so any section for an array may be meant for it. */
 bool apply_has_site_retry(const Apply *p, const char *wwid, json_object *lun);
+/* Whether the node's administrator or the cluster's overrides have set skip_kpartx anywhere. */
+bool apply_has_site_kpartx(const Apply *p);
 /* Replaces the four drop-ins. If multipath rejects the result, the old ones are restored. */
 int apply_replace_files(Apply *p, bool *ret_changed);
 /* Makes multipathd read them if they have changed, and notes both in the reply. */

@@ -91,6 +91,7 @@
 #include "core/san/lun-dependents.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
+#include "core/san/multipath-recheck.h"
 #include "core/san/vg-writers.h"
 #include "core/separate/separate.h"
 #include "core/pve/host.h"
@@ -162,6 +163,7 @@ static const Duty *const duties[] = {
         &separate_duty,         /* core/separate/leave.c */
         &bootstrap_duty,        /* core/members/bootstrap.c */
         &renewal_duty,          /* core/members/renewal.c */
+        &recheck_duty,          /* core/san/multipath-recheck.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
         &vg_writers_duty,       /* core/san/vg-writers.c */
         &drain_resume_duty,     /* core/drain/drain.c */

@@ -29,6 +29,7 @@ typedef struct Allow {
         bool allow;
         StrBuf text; /* what the file becomes */
         bool is_pve; /* Proxmox VE reads the file on at least one node */
+        bool is_new; /* with is_pve: the LUN had no entry */
         char *retry; /* no-path-retry of a new entry for Proxmox VE; or NULL */
         json_object *warnings;
 } Allow;
@@ -73,6 +74,7 @@ static int edit_for_pve(Allow *a, MultipathEntries *entries)
         if (!entry || (a->alias && multipath_entry_set(entry, "alias", a->alias) < 0) ||
             (is_new && a->retry && multipath_entry_set(entry, "no-path-retry", a->retry) < 0))
                 return -ENOMEM;
+        a->is_new = is_new;
         text = multipath_entries_to_text(entries);
         if (!text)
                 return -ENOMEM;
@@ -170,6 +172,23 @@ static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
         return a->retry ? 0 : error_oom(err);
 }
 
+/* Gives the LUN a section in multipath-storaged.cfg, by which the nodes tell our entries from those of Proxmox VE. */
+static int mark_as_ours(Job *j, const Allow *a, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
+        AUTO(freep) char *text = NULL;
+        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
+
+        if (r < 0 || multipath_entries_find(&extras, a->wwid))
+                return r;
+        if (!multipath_entries_ensure(&extras, a->wwid))
+                return error_oom(err);
+        text = multipath_entries_to_text(&extras);
+        if (!text)
+                return error_oom(err);
+        return job_multipath_write(j, MULTIPATH_EXTRAS_FILE, text, strlen(text), lock, err);
+}
+
 /* Otherwise the LUN would get its old settings back if it is allowed again. */
 static void forget_extras(Job *j, Allow *a, const ClusterLock *lock)
 {
@@ -214,6 +233,8 @@ static int change(Job *j, Allow *a, struct storaged_error *err)
 
         assert(a->text.data);
         r = a->is_pve ? 0 : check(j, a, err);
+        if (r >= 0 && a->is_new) /* first, so that no node sees the entry without the mark */
+                r = mark_as_ours(j, a, lock, err);
         if (r >= 0)
                 r = job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err);
         if (r < 0)

@@ -26,6 +26,7 @@
 #include "core/job/record.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-pve.h"
+#include "core/san/multipath-recheck.h"
 #include "core/san/multipath-text.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -144,6 +145,7 @@ static void on_applied(void *userdata, const Reply *reply, const struct storaged
                 if (json_get_bool(m->result, "changed", false))
                         log_info("multipath: the cluster's configuration was applied");
                 luns_touch(m->core, "all");
+                multipath_recheck_soon(m->core);
                 if (json_get_bool(m->result, "pve", false))
                         follow_handover(m->core);
         }
@@ -218,8 +220,7 @@ static int read_arguments(const MultipathConfig *m, bool is_pve, Arguments *a, s
 
         if (is_pve)
                 a->config = TAKE(extras_text);
-        else
-                a->storage_luns = list_storage_luns(m->core);
+        a->storage_luns = list_storage_luns(m->core);
         if (!file_text)
                 return 0;
 

@@ -652,6 +652,7 @@ while usable() != 4:
         """multipath's own table gives this one 60 checks. The lab's udev rule gives it a WWID that fails recheck_wwid."""
         own = "/etc/multipath/conf.d/own.conf"
         self.addCleanup(self.must, 1, f"rm {own}; multipathd reconfigure")
+        self.must(1, "rm -f /etc/multipath/conf.d/storaged-recheck.conf")  # of an earlier test's storage
         self.must(1, f"mkdir -p /etc/multipath/conf.d; cat > {own}", stdin=b"defaults {\n polling_interval 5\n recheck_wwid no\n}\n")
         self.must(1, """multipathd reconfigure; modprobe scsi_debug inq_vendor='"AIX     "' inq_product=VDASD""")
         wwid = wait_until(lambda: self.on(1, "ls /dev/mapper | grep ^3[35]3333")[1].strip(), "its map", 60, 0.5)

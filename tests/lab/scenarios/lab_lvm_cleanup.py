@@ -41,6 +41,9 @@ class Cleanup(ThinCase):
     def test_a_group_of_plain_vgcreate_is_shared_from_the_first_node(self):
         self.assertRegex(self.sh("pvesm show ibm"), r"shared: +1")
 
+    def test_a_group_of_plain_vgcreate_turns_on_recheck_wwid(self):
+        wait_until(lambda: 'recheck_wwid "yes"' in self.on(1, "multipathd show config local")[1], "multipathd has it", PATIENCE, 1)
+
     def test_a_storage_that_is_limited_to_one_node_stays_local(self):
         self.addCleanup(self.sh, "pvesm remove own")
         self.sh("pvesm add lvm own --vgname ibm --nodes $(hostname) --disable 1")

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -124,7 +125,16 @@ class OneNode(DaemonTest):
         self.assertEqual(os.listdir(self.node.drop_ins), [])
         self.d.pvesm("lun", "allow", A, "--alias", "db")
         self.assertEqual(self.node.cfg.read_text("ascii"), f"{text}\nwwid: {A}\n\talias db\n\tno-path-retry 24\n\n")
-        self.assertEqual(os.listdir(self.node.drop_ins), [])
+        self.d.pvesm("lun", "allow", C, "--alias", "theirs")
+        self.assertEqual(self.node.settings(), {("", "recheck_wwid"): "yes", (A, "skip_kpartx"): "yes"}, "only for the entry that we have added")
+
+    def test_the_protections_of_an_allowed_lun_give_way_to_the_site(self):
+        self.node.upgrade()
+        self.d.pvesm("lun", "allow", A)
+        self.assertEqual(self.node.settings(), {("", "recheck_wwid"): "yes", (A, "skip_kpartx"): "yes"})
+        self.node.put(self.node.drop_ins / "pve-overrides.conf", "defaults {\n\trecheck_wwid no\n\tskip_kpartx no\n}\n")
+        self.state()
+        self.assertEqual(os.listdir(self.node.drop_ins), ["pve-overrides.conf"])
 
     def test_lun_allow_respects_the_site_and_the_grammar(self):
         self.node.upgrade()
@@ -150,11 +160,12 @@ class OneNode(DaemonTest):
         self.wait_for_conversion()
         self.d.pvesm("lun", "disallow", A)
         self.d.pvesm("lun", "allow", A)
-        self.assertNotIn(A, {wwid for wwid, _ in self.node.settings()})
+        self.assertEqual([key for wwid, key in self.node.settings() if wwid == A], ["skip_kpartx"], "as for any new LUN")
         self.assertEqual(read_entries(self.node.cfg.read_text("ascii"))[A], {"no-path-retry": "40"})
 
 
-class Removal(DaemonTest):
+class WithLuns(DaemonTest):
+    """A node with recorded maps, one of which has a plain entry of Proxmox VE."""
     wants_daemon = False
 
     def setUp(self):
@@ -166,6 +177,32 @@ class Removal(DaemonTest):
         self.node.put(self.node.cfg, f"wwid: {FIRST}\n")
         self.start_daemon()
 
+
+class Recheck(WithLuns):
+    def setUp(self):
+        super().setUp()
+        self.node.put("run/multipathd.pid", "1\n")
+
+    def wait_for_recheck(self):
+        wait_until(lambda: self.node.settings() == {("", "recheck_wwid"): "yes"}, "recheck_wwid, and nothing else")
+
+    def test_a_storage_of_whole_luns_turns_it_on(self):
+        self.write_config("multipath: san\n\tcontent images\n")
+        self.wait_for_recheck()
+
+    def test_a_group_turns_it_on_only_if_it_is_on_a_map(self):
+        local = f"lvm: data\n\tvgname data\n\nlvm: far\n\tvgname far\n\tbase san:{FIRST}\n\tnodes n9\n\n"
+        self.write_config(local)
+        self.d.get("/storage/data")
+        time.sleep(1)  # nothing shows that the node has decided against it
+        self.assertEqual(self.node.settings(), {})
+        self.d.stop()
+        self.write_config(f"{local}lvm: ibm\n\tvgname ibm\n\tbase san:{FIRST}\n")
+        self.start_daemon()
+        self.wait_for_recheck()
+
+
+class Removal(WithLuns):
     def remove(self):
         return self.d.wait_task(self.d.delete(f"/cluster/luns/{FIRST}"))["exitstatus"]
 
