@@ -140,7 +140,7 @@ static bool check_storage(Plan *p)
         if (!(p->to->contents & content))
                 return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
                               "storage '%s' does not hold content '%s'", id, content_to_string(content));
-        volume_type = volume_type_of(content, p->source->volid + strcspn(p->source->volid, ":") + 1, p->old_format);
+        volume_type = volume_type_of(content, volid_get_file_name(p->source->volid), p->old_format);
         if (content_is_volume_type(volume_type) && storage_config_get(p->to, "content") &&
             !content_list_allows(storage_config_get(p->to, "content"), volume_type))
                 return refuse(p, OBSTACLE_CONTENT, "allow it with `pvesm set --content`, or choose another storage",
