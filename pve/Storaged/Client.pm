@@ -119,6 +119,15 @@ sub query {
     return undef;
 }
 
+# Removes the parameters that storaged 0.4 would refuse. During an upgrade, it runs until its tasks have ended.
+sub adapt_to_previous_release {
+    my ($path, $params) = @_;
+
+    delete $params->{guest};
+    delete $params->{pid} if $path =~ m{/deactivate\z};
+    return;
+}
+
 # Sends a request that changes something, but only after storaged has shown that it answers. A storaged that hangs would
 # carry the request out when it resumes, long after the caller has given up. The reply then has the member "unsent".
 sub change {
@@ -126,9 +135,7 @@ sub change {
     my $alive = get_unless_paused(change => $SECONDS{alive}, '/version');
 
     return { %$alive, unsent => 1 } if !$alive->{status};
-
-    # During an upgrade, the previous storaged runs until its tasks have ended. It would refuse this parameter.
-    delete $params{guest} if ref $alive->{data} eq 'HASH' && ($alive->{data}{storaged} // '') =~ /\A0\.4\./;
+    adapt_to_previous_release($path, \%params) if ref $alive->{data} eq 'HASH' && ($alive->{data}{storaged} // '') =~ /\A0\.4\./;
     return ask($SECONDS{$kind}, $method, $path, %params);
 }
 
@@ -153,6 +160,9 @@ sub try_change {
     # Proxmox VE often leaves a volume active on another node.
     $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain|prepare-merge)$/;
     $params{sync}    = 1 if $verb ne 'chain';
+
+    # storaged keeps the lease for another process that has just activated the volume.
+    $params{pid} = $$ if $verb eq 'deactivate';
     return change($kind, $method, route($storeid, $verb), volume => "$storeid:$volname", %params);
 }
 

@@ -373,6 +373,13 @@ static const ParamSpec deactivate_params[] = {
         { .name = "settle",
           .type = PARAM_BOOLEAN,
           .description = "First commit or abort a migration, depending on which node has the guest's configuration." },
+        { .name = "pid",
+          .type = PARAM_INTEGER,
+          .min = 1,
+          .max = INT32_MAX,
+          .arg = "pid",
+          .description = "Process on this node that is done with the volume. With this or settle, the deactivation is "
+                         "postponed while another process that has just activated the volume runs." },
         SYNC_PARAM,
         { 0 },
 };

@@ -7,56 +7,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 
-#include "base/macro.h"
 #include "core/pve/double-use.h"
 #include "core/volume/lock.h"
-#include "host/guest-process.h"
-#include "wire/volname.h"
 
 #define ID_SIZE 24
-#define START_LIFE_USEC (120 * USEC_PER_SEC)
-
-/* A guest that was admitted, and may not have a process yet. */
-typedef struct Start {
-        char volid[VOLID_MAX], guest[ID_SIZE];
-        pid_t pid; /* of the task that starts it */
-        uint64_t end_usec;
-} Start;
-
-static Start starts[32]; /* the latest ones */
-
-static void note_start(const char *volid, const char *guest, pid_t pid)
-{
-        static size_t n_noted;
-        Start *start = &starts[n_noted++ % ELEMENTSOF(starts)];
-
-        (void) snprintf(start->volid, sizeof(start->volid), "%s", volid);
-        (void) snprintf(start->guest, sizeof(start->guest), "%s", guest);
-        start->pid = pid;
-        start->end_usec = now_usec() + START_LIFE_USEC;
-}
-
-void claim_forget_starts(const char *volid)
-{
-        for (size_t i = 0; i < ELEMENTSOF(starts); i++)
-                if (starts[i].end_usec > 0 && volid_is_same(starts[i].volid, volid))
-                        starts[i].end_usec = 0;
-}
-
-/* One task may start several guests in turn, as a backup does. So the caller's own task does not count. */
-static bool is_starting(const char *volid, const char *guest, pid_t caller)
-{
-        for (size_t i = 0; i < ELEMENTSOF(starts); i++) {
-                const Start *start = &starts[i];
-                AUTO(freep) char *started = NULL;
-
-                if (now_usec() < start->end_usec && start->pid != caller && str_eq(start->guest, guest) &&
-                    volid_is_same(start->volid, volid) && guest_process_get_start(start->pid, &started) >= 0)
-                        return true;
-        }
-        return false;
-}
 
 static bool is_running_on(const Inventory *running, const char *guest, const char *volid)
 {
@@ -96,7 +52,7 @@ static int find_rivals(Job *j, const Claim *c, const char *guest, StrList *ret, 
         return 0;
 }
 
-static int check_rivals(Job *j, const Claim *c, const StrList *rivals, pid_t caller, struct storaged_error *err)
+static int check_rivals(Job *j, const Claim *c, const StrList *rivals, struct storaged_error *err)
 {
         const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory running = { 0 };
@@ -105,7 +61,7 @@ static int check_rivals(Job *j, const Claim *c, const StrList *rivals, pid_t cal
 
         /* The tasks come first: one that ends in between has left a process. */
         VEC_EACH (rival, rivals)
-                if (is_starting(c->volid, *rival, caller))
+                if (claim_is_starting(c, strtoull(*rival, NULL, 10)))
                         user = *rival;
         if (!user)
                 r = job_inventory_here(j, &query, &running, err);
@@ -123,7 +79,6 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *records = NULL;
         const Claim *c = data;
-        const pid_t caller = (pid_t) json_get_uint(c->call.args, "pid", 0);
         char guest[ID_SIZE];
         int r;
 
@@ -137,8 +92,9 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
                 r = job_read_records(j, c->volid, &records, err);
         if (r < 0 || records->is_shared_disk)
                 return r;
-        r = check_rivals(j, c, &rivals, caller, err);
-        if (r >= 0 && caller > 0)
-                note_start(c->volid, guest, caller);
-        return r;
+        r = check_rivals(j, c, &rivals, err);
+        if (r < 0)
+                return r;
+        /* The next guest must find this start as soon as it has the lock. */
+        return claim_note_activation(c) < 0 ? error_oom(err) : 0;
 }

@@ -56,8 +56,19 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
 
 /* -EBUSY if another guest than the one that the claim names is running on the volume on this node. */
 int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err);
-/* The volume is being deactivated, so the starts that were admitted to it are over. */
-void claim_forget_starts(const char *volid);
+
+/* claim-recent.c; the caller is the process that the claim's argument "pid" names. */
+
+/* Notes that the caller is about to open the volume. 0 or -ENOMEM. */
+int claim_note_activation(const Claim *c);
+/* The caller is done with the volume. */
+void claim_forget_activations(const Claim *c);
+/* Whether another process than the caller is starting that guest on the volume. */
+bool claim_is_starting(const Claim *c, uint64_t guest);
+/* Whether the deactivation has to wait, because another process than the caller is about to open the volume. */
+bool claim_must_postpone(const Claim *c);
+/* Deactivates the volume once no process is about to open it any more. 0 or -ENOMEM. */
+int claim_postpone_deactivation(const Claim *c);
 
 /* claim-release.c */
 

@@ -26,6 +26,16 @@ static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
                !volume_is_held_by(now, c->core->node);
 }
 
+/* While storaged itself works on the volume, as in a merge, the deactivation is refused as usual. */
+static int postpone(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
+{
+        int r = volume_access_check_holds(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err);
+
+        if (r < 0)
+                return r;
+        return claim_postpone_deactivation(c) < 0 ? error_oom(err) : 0;
+}
+
 static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, struct storaged_error *err)
 {
         AUTO(claim_view_deinit) ClaimView v = { 0 };
@@ -38,6 +48,8 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
         r = claim_view_open(j, c, &v, err);
         if (r < 0)
                 return r;
+        if (claim_must_postpone(c))
+                return postpone(c, v.records, err);
         t = &v.records->ticket;
         if (!volume_is_migrating(v.records) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, c->call.args, err);

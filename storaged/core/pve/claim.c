@@ -110,7 +110,12 @@ static bool takes_shared_lease(const Claim *c)
 
 static void activate(Claim *c)
 {
-        if (c->peer && takes_shared_lease(c))
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (takes_shared_lease(c) && claim_note_activation(c) < 0) {
+                (void) error_oom(&err);
+                on_end(c, NULL, &err);
+        } else if (c->peer && takes_shared_lease(c))
                 begin_job(c, "activate", claim_activate, on_end);
         else
                 volume_call(c->core, &c->call, on_first_attempt, c);
@@ -138,6 +143,18 @@ static int begin_activation(Claim *c)
         return 0;
 }
 
+static void begin_deactivation(Claim *c)
+{
+        const bool is_of_snapshot = json_get(c->call.args, "snapshot");
+
+        if (!is_of_snapshot)
+                claim_forget_activations(c);
+        if (!is_of_snapshot && (has_ticket(c) || claim_must_postpone(c)))
+                begin_job(c, "deactivate", claim_deactivate, on_end);
+        else
+                volume_call(c->core, &c->call, on_first_attempt, c);
+}
+
 /* Unless it fails, it ends the claim. */
 static int begin(Claim *c)
 {
@@ -154,16 +171,12 @@ static int begin(Claim *c)
 
         if (c->options.reclaim && json_add_bool01(c->call.args, "reclaim", true) < 0)
                 return -ENOMEM;
-        if (c->options.settle)
-                claim_forget_starts(c->volid);
         if (c->options.kind != CLAIM_CALL)
                 begin_job(c, kinds[c->options.kind].name, kinds[c->options.kind].run, on_end);
         else if (c->call.op == VOLUME_ACTIVATE)
                 return begin_activation(c);
-        else if (c->call.op == VOLUME_DEACTIVATE && has_ticket(c) && !json_get(c->call.args, "snapshot"))
-                begin_job(c, "deactivate", claim_deactivate, on_end);
         else if (c->call.op == VOLUME_DEACTIVATE)
-                volume_call(c->core, &c->call, on_first_attempt, c);
+                begin_deactivation(c);
         else if (c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0)))
                 begin_job(c, "reclaim", claim_before_change, on_cleared);
         else
@@ -174,6 +187,8 @@ static int begin(Claim *c)
 static bool is_concerned(const VolumeCall *call, const ClaimOptions *o)
 {
         if (o->kind != CLAIM_CALL || o->settle)
+                return true;
+        if (call->op == VOLUME_DEACTIVATE && json_get(call->args, "pid"))
                 return true;
         if (call->op == VOLUME_ACTIVATE)
                 return !json_get_bool(call->args, "force", false);

@@ -119,6 +119,46 @@ class TwoGuests(Managed):
         guest.kill()
         self.activate(self.n1, guest=101)
 
+    def test_the_cleanup_of_another_task_leaves_a_starting_guest_its_lease(self):
+        def has_postponed():
+            return any(job["name"].startswith("deactivate") for job in self.n1.d.get("/nodes/localhost/workers")["jobs"])
+
+        def clean_up():
+            self.must(self.n1, "deactivate", settle=1, pid=os.getpid())
+
+        self.upgrade(self.n1)
+        wait_until(Path(self.shared, "priv/storaged/double-use/n1.json").exists, "n1 has looked at its guests")
+        for vmid in 100, 101:
+            self.give_disk(vmid)
+        task = self.task()
+        self.activate(self.n1, guest=100, pid=task.pid)
+        for _ in range(2):
+            self.assertIn("guest 100", self.refusal(101, pid=os.getpid()))
+            clean_up()
+            self.assertEqual(self.holders(), ["n1"])
+        guest = self.run_guest(self.n1)
+        task.communicate()
+        wait_until(has_postponed, "the deactivation is tried")
+        wait_until(lambda: not has_postponed(), "the deactivation is refused")
+        self.denied(self.n2, "guest 100 is running")
+        guest.kill()
+
+        with self.subTest("without a guest, the lease ends with the task"):
+            task = self.task()
+            self.activate(self.n1, pid=task.pid)
+            clean_up()
+            self.assertEqual(self.holders(), ["n1"])
+            task.communicate()
+            wait_until(lambda: not self.holders(), "the lease has ended")
+        with self.subTest("a task's own deactivation ends it at once"):
+            self.activate(self.n1, guest=100, pid=os.getpid())
+            clean_up()
+            self.assertEqual(self.holders(), [])
+        with self.subTest("a backup that goes on after the guest's stop does not keep it"):
+            self.activate(self.n1, pid=self.task().pid)
+            clean_up()
+            wait_until(lambda: not self.holders(), "the lease has ended", deadline=40)
+
     def test_guests_that_shared_a_disk_at_the_upgrade_keep_it(self):
         for vmid in 100, 101:
             self.give_disk(vmid)

@@ -198,6 +198,13 @@ class ChangedInternals(Release):
                 self.call("activate_volumes", [THIN])
             self.assertEqual([params.get("guest") for _, params in self.server.changes], guests)
 
+    def test_a_deactivation_names_its_process_unless_storaged_is_too_old(self):
+        for version, is_named in ("0.5.0", True), ("0.4.0", False):
+            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
+                self.call("deactivate_volumes", [THIN])
+            verb, params = self.server.changes.pop()
+            self.assertEqual((verb, "pid" in params), ("deactivate", is_named))
+
     def test_a_signature_counts_like_an_assignment(self):
         self.install_qemu_server()
         for signature, limits in ("(\n    $vmid, # the guest, by number\n    $execute = undef, %params,\n)", 0), ("($peer, $execute)", 1):
