@@ -15,7 +15,7 @@ use IO::Socket::UNIX;
 use JSON ();
 use Socket qw(MSG_NOSIGNAL);
 
-use Storaged::Node qw(now root);
+use Storaged::Node qw(is_daemon now root);
 
 our @EXPORT_OK = qw(change data_of escape is_refused must_change query route try_change volname_of);
 
@@ -124,7 +124,7 @@ sub adapt_to_previous_release {
     my ($path, $params) = @_;
 
     delete $params->{guest};
-    delete $params->{pid} if $path =~ m{/deactivate\z};
+    delete $params->{pid} if delete $params->{daemon} || $path =~ m{/deactivate\z};
     return;
 }
 
@@ -161,8 +161,10 @@ sub try_change {
     $params{reclaim} = 1 if $verb !~ /^(?:deactivate|chain|prepare-merge)$/;
     $params{sync}    = 1 if $verb ne 'chain';
 
-    # storaged keeps the lease for another process that has just activated the volume.
-    $params{pid} = $$ if $verb eq 'deactivate';
+    # storaged keeps a lease while the task that has activated the volume runs, and may release it afterwards. Without a
+    # process, it would take the lease for an administrator's.
+    $params{pid}    = $$ if $verb =~ /^(?:de)?activate$/;
+    $params{daemon} = 1  if $verb eq 'activate' && is_daemon();
     return change($kind, $method, route($storeid, $verb), volume => "$storeid:$volname", %params);
 }
 

@@ -9,7 +9,7 @@ use warnings;
 use Storaged::Client qw(data_of must_change try_change);
 use Storaged::Emergency;
 use Storaged::Internals;
-use Storaged::Node qw(is_daemon succeeds task_object task_type);
+use Storaged::Node qw(succeeds task_object task_type);
 use Storaged::Qmeventd;
 use Storaged::ThinDrives;
 use Storaged::ThinRoom;
@@ -17,10 +17,6 @@ use Storaged::VolumeName qw(format_of is_disk is_qcow2_on_lvm is_saved_memory);
 
 # The replies of a storaged that is down, fails, or lacks its cluster. Any other error is a refusal.
 my %IS_UNABLE = map { $_ => 1 } 0, 500, 503, 504;
-
-# Returns the process that keeps another node from reclaiming the lease for as long as it lives. A daemon would keep the
-# lease for good.
-sub holding_process { return is_daemon() ? undef : $$ }
 
 # Returns the guest that is about to open the volume, if that is known. storaged then refuses another guest's disk.
 sub starting_guest {
@@ -52,7 +48,6 @@ sub activate_volume {
     my $reply = try_change(
         POST => 'activate', $storeid, $volname,
         snapname        => $snapname || undef,
-        pid             => holding_process(),
         guest           => starting_guest(),
         'migrated-from' => $ENV{PVE_MIGRATED_FROM} || undef,
     );

@@ -77,9 +77,8 @@ sub volume_snapshot_delete {
     Storaged::Leases::unmap_for_container($builtin, $storeid, $scfg, $volname, $snapname);
 
     # With the lease, storaged needs no lock while it merges. If the lease is refused, the deletion reports the reason.
-    my $is_leased =
-        $is_chain && !try_change(POST => 'activate', $storeid, $volname, pid => Storaged::Leases::holding_process())->{error};
-    my $reply = try_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
+    my $is_leased = $is_chain && !try_change(POST => 'activate', $storeid, $volname)->{error};
+    my $reply     = try_change(DELETE => 'snapshot', $storeid, $volname, snapname => $snapname);
 
     succeeds(sub { Storaged::Leases::deactivate_volume($builtin, $storeid, $scfg, $volname) })
         if $is_leased && !is_refused($reply, 'VOLUME_IN_USE');

@@ -356,6 +356,10 @@ static const ParamSpec activate_params[] = {
           .arg = "pid",
           .description =
                   "Process on this node that is about to use the volume; the lease is not reclaimed while it runs." },
+        { .name = "daemon",
+          .type = PARAM_BOOLEAN,
+          .arg = "daemon",
+          .description = "The process in pid does not end with its work, so it does not keep the lease." },
         { .name = "guest",
           .type = PARAM_INTEGER,
           .min = 1,

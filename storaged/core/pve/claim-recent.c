@@ -81,7 +81,7 @@ int claim_note_activation(const Claim *c)
         for (size_t i = activations.n; i > 0; i--)
                 if (activations.items[i - 1].end_usec <= now_usec())
                         VEC_REMOVE(&activations, i - 1);
-        if (a.pid == 0)
+        if (a.pid == 0 || json_get_bool(c->call.args, "daemon", false))
                 return 0;
         (void) snprintf(a.volid, sizeof(a.volid), "%s", c->volid);
         a.end_usec = now_usec() + (a.guest > 0 ? START_USEC : OPEN_USEC);

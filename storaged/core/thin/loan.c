@@ -614,7 +614,7 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
 
         if (r >= 0 && volume_is_free(l.records))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
-        l.is_of_daemon = r >= 0 && !volume_get_activator(l.records);
+        l.is_of_daemon = r >= 0 && !volume_find_activator(l.records, c->node);
         r = r ?: save(&l, NULL) ?: lend(&l, &answer);
         duty_reset_pause(c, &loan_duty);
         duty_want(c, &loan_duty, loan_duty.retry_first_usec);

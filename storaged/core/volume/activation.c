@@ -26,6 +26,7 @@
 #include "wire/wwid.h"
 
 #define TIDY_WAIT_USEC (2 * USEC_PER_SEC)
+#define STARTED_OF_DAEMON "daemon" /* no process has this start time, so the activator counts as ended */
 
 /* --- the plugin's part */
 
@@ -195,13 +196,21 @@ static const char *get_mode(const VolumeRecords *r)
         return is_prepared || lease_is_shared(&r->lease) ? "shared" : "exclusive";
 }
 
-/* True: the lease has changed. A process that has ended already needs no protection. */
+/*
+ * Enters the activating process in the lease. True: the lease has changed. A process that has ended already needs no
+ * protection. A daemon gets none, because it never ends; its entry only shows that the lease was not taken by hand.
+ */
 static bool note_process(const VolumeJob *v)
 {
         uint32_t pid = (uint32_t) json_get_uint(v->args, "pid", 0);
         AUTO(freep) char *started = NULL;
 
-        return pid > 0 && guest_process_get_start((pid_t) pid, &started) >= 0 &&
+        if (pid == 0)
+                return false;
+        if (json_get_bool(v->args, "daemon", false))
+                return !volume_find_activator(v->records, v->core->node) &&
+                       lease_set_process(&v->records->lease, v->core->node, pid, STARTED_OF_DAEMON);
+        return guest_process_get_start((pid_t) pid, &started) >= 0 &&
                lease_set_process(&v->records->lease, v->core->node, pid, started);
 }
 

@@ -67,6 +67,15 @@ class Idle(Managed):
         with self.subTest("that of a task that has ended goes when storaged stops"):
             self.activate_in_task()
             self.assertEqual(self.holders_after_stop(), [])
+        with self.subTest("so does that of a daemon, which does not displace a task"):
+            task = self.task()
+            self.activate(self.n2, pid=task.pid)
+            self.activate(self.n2, pid=os.getpid(), daemon=1)
+            self.denied(self.n1, f"process {task.pid}")
+            task.communicate()
+            self.deactivate(self.n2)
+            self.activate(self.n2, pid=os.getpid(), daemon=1)
+            self.assertEqual(self.holders_after_stop(), [])
         with self.subTest("one that was taken by hand outlasts a restart, but no shutdown"):
             self.activate(self.n2)
             self.assertEqual(self.holders_after_stop(), ["n2"])

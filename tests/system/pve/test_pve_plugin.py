@@ -383,11 +383,13 @@ class Plugin(DaemonTest):
         self.assertEqual([o.builtin for o in self.calls(("on_delete_hook", "two"), ("on_delete_hook", "theirs"))], [["on_delete_hook"]] * 2)
         self.assertEqual(sorted(os.listdir(self.root + "/etc/pve/priv/storaged/managed")), ["one", "three"])
 
-    def test_a_lease_names_a_task_but_no_daemon(self):
-        for program, is_named in (("pvedaemon worker", False), ("task UPID:n1:", True)):
+    def test_a_lease_names_its_process_and_tells_a_daemon_from_a_task(self):
+        for program, is_daemon in (("pvedaemon worker", True), ("task UPID:n1:", False)):
             pveplugin.must(self.root, "activate_volumes", [self.disk], PVE_PROGRAM=program)
-            (lease,) = pathlib.Path(self.root, "etc/pve/priv/storaged/leases/one").iterdir()
-            self.assertEqual("pid" in json.loads(lease.read_text()), is_named, program)
+            (path,) = pathlib.Path(self.root, "etc/pve/priv/storaged/leases/one").iterdir()
+            lease = json.loads(path.read_text())
+            self.assertGreater(lease["pid"], 0)
+            self.assertEqual(lease["started"] == "daemon", is_daemon, program)
             self.must("deactivate_volumes", [self.disk])
 
     def test_a_relative_root_is_refused(self):

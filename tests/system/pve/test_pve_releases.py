@@ -205,6 +205,14 @@ class ChangedInternals(Release):
             verb, params = self.server.changes.pop()
             self.assertEqual((verb, "pid" in params), ("deactivate", is_named))
 
+    def test_every_activation_names_its_process(self):
+        for version, program, names in (("0.5.0", "qm", {"pid"}), ("0.5.0", "pvedaemon worker", {"pid", "daemon"}),
+                                        ("0.4.0", "qm", {"pid"}), ("0.4.0", "pvedaemon worker", set())):
+            with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
+                self.call("vdisk_alloc", "ibm", 100, "raw", None, 1024, PVE_PROGRAM=program)
+            verb, params = self.server.changes.pop()
+            self.assertEqual((verb, params.keys() & {"pid", "daemon"}), ("activate", names))
+
     def test_a_signature_counts_like_an_assignment(self):
         self.install_qemu_server()
         for signature, limits in ("(\n    $vmid, # the guest, by number\n    $execute = undef, %params,\n)", 0), ("($peer, $execute)", 1):
