@@ -54,6 +54,13 @@ my %TABLE = (
         otherwise => 'every task is refused a thin disk with werror=report, and a hot plug is not refused the disk of another '
             . 'guest on its node',
     },
+    container_hot_plug => {
+        library   => 'PVE::LXC',
+        function  => 'mountpoint_hotplug',
+        arguments => { vmid => { at => 0, %$GUEST_ID } },
+        purpose   => 'tells to which running container an activation adds a mount point',
+        otherwise => 'a hot plug into a container is not refused the disk of another guest on its node',
+    },
     ceph_configuration => {
         library   => $STORAGE,
         function  => 'ceph_create_configuration',

@@ -23,9 +23,11 @@ sub starting_guest {
     return task_object() if task_type() =~ /\A(?:qm|vz)start\z/ && task_object() =~ /\A\d+\z/;
 
     # Other tasks start guests, too, as a reboot and a rollback do.
-    my $call = Storaged::Internals::arguments_of('hot_plug') // Storaged::Internals::arguments_of('guest_start');
-
-    return $call ? $call->{vmid} : undef;
+    for my $key (qw(hot_plug container_hot_plug guest_start)) {
+        my $call = Storaged::Internals::arguments_of($key);
+        return $call->{vmid} if $call;
+    }
+    return undef;
 }
 
 sub check_qcow2_on_lvm {

@@ -198,6 +198,13 @@ class ChangedInternals(Release):
                 self.call("activate_volumes", [THIN])
             self.assertEqual([params.get("guest") for _, params in self.server.changes], guests)
 
+    def test_storaged_is_told_which_container_gets_a_mount_point(self):
+        for arguments, guest in ("$vmid, $conf", "104"), ("$conf, $vmid", None):
+            self.write("lib/PVE/LXC.pm", f"sub mountpoint_hotplug : prototype($$$$$) {{\n    my ({arguments}) = @_;\n}}\n")
+            self.call("plug_into_container", 104, THIN)
+            verb, params = self.server.changes.pop()
+            self.assertEqual((verb, params.get("guest")), ("activate", guest))
+
     def test_a_deactivation_names_its_process_unless_storaged_is_too_old(self):
         for version, is_named in ("0.5.0", True), ("0.4.0", False):
             with mock.patch.dict(ThinGroup.ANSWERS, version={"storaged": version}):
