@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Leases on a managed storage of Proxmox VE, with Corosync and real QEMU: those that nothing uses, and disks of two guests."""
+import json
 import os
 import subprocess
 import sys
@@ -181,6 +182,29 @@ class TwoGuests(Managed):
         self.restart(self.n1)
         self.activate(self.n1, guest=101)
         self.assertIn("guest 100 is running", self.refusal(102))
+
+    def test_a_reused_vmid_is_not_exempt(self):
+        def recorded():
+            return json.loads(record.read_text())["volumes"]
+
+        record = Path(self.shared, "priv/storaged/double-use/n1.json")
+        for vmid in 100, 101, 102:
+            self.give_disk(vmid)
+        self.upgrade(self.n1)
+        wait_until(record.exists, "n1 has looked at its guests")
+        self.run_guest(self.n1)
+        Path(self.shared, "nodes/n1/qemu-server/102.conf").unlink()
+        wait_until(lambda: recorded() == {self.volid: ["100", "101"]}, "the destroyed guest is forgotten", deadline=40)
+        self.give_disk(102)
+        self.assertIn("guest 100 is running", self.refusal(102))
+        self.activate(self.n1, guest=101)
+
+        write_conf(self.shared, 101, "memory: 64\n", "n1")
+        self.n1.d.stop()  # or it would take another period
+        self.restart(self.n1)
+        wait_until(lambda: recorded() == {}, "the pair is forgotten")
+        self.give_disk(101)
+        self.assertIn("guest 100 is running", self.refusal(101))
 
 
 if __name__ == "__main__":
