@@ -106,19 +106,8 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
 static int release(Job *j, const Sweep *s, const char *volid, struct storaged_error *err)
 {
         const ClaimOptions options = { .kind = CLAIM_RELEASE, .even_if_configured = s->occasion != IDLE_ROUTINE };
-        AUTO_JSON *args = json_object_new_object();
-        char storage[STORAGE_ID_MAX];
-        VolumeCall what = { VOLUME_DEACTIVATE, storage, .args = args };
-        JobCall *call;
-        int r = args ? volid_split(volid, storage, &what.volname, err) : error_oom(err);
 
-        if (r < 0)
-                return r;
-        call = job_call_new(j, err, "releasing volume '%s'", volid);
-        if (!call)
-                return err->code;
-        claim_call(job_get_core(j), &what, &options, job_call_on_reply, call);
-        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+        return job_claim_deactivate(j, volid, &options, err);
 }
 
 static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err)

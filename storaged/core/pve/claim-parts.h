@@ -73,6 +73,8 @@ int claim_postpone_deactivation(const Claim *c);
 /* claim-release.c */
 
 int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_error *err);
+/* Deactivates a volume in a claim of its own, and waits for the result. */
+int job_claim_deactivate(Job *j, const char *volid, const ClaimOptions *options, struct storaged_error *err);
 int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
 /* claim-share.c */

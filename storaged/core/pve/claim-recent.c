@@ -104,30 +104,15 @@ bool claim_is_starting(const Claim *c, uint64_t guest)
         return false;
 }
 
-static int deactivate(Job *j, const char *volid, struct storaged_error *err)
-{
-        AUTO_JSON *args = json_object_new_object();
-        char storage[STORAGE_ID_MAX];
-        VolumeCall what = { VOLUME_DEACTIVATE, storage, .args = args };
-        JobCall *call;
-        int r = args ? volid_split(volid, storage, &what.volname, err) : error_oom(err);
-
-        if (r < 0)
-                return r;
-        call = job_call_new(j, err, "deactivating volume '%s'", volid);
-        if (!call)
-                return err->code;
-        claim_call(job_get_core(j), &what, &(ClaimOptions) { .settle = true }, job_call_on_reply, call);
-        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
-}
-
 /* If a guest has started on the volume meanwhile, the deactivation is refused like any other. */
 static int run_postponed(Job *j, void *volid, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         (void) err;
-        if (!is_awaited_by_other(volid, 0) && take_postponed(volid) && deactivate(j, volid, &why) < 0)
+        if (is_awaited_by_other(volid, 0))
+                return DUTY_E_AGAIN;
+        if (take_postponed(volid) && job_claim_deactivate(j, volid, &(ClaimOptions) { .settle = true }, &why) < 0)
                 log_info("volume '%s' keeps its lease: %s", (const char *) volid, why.text);
         return is_postponed(volid) ? DUTY_E_AGAIN : 0;
 }

@@ -10,6 +10,7 @@
 #include "core/job/record.h"
 #include "core/volume/volume-job.h"
 #include "host/guest-process.h"
+#include "wire/volname.h"
 
 /* Proxmox VE deactivates right after it has sent SIGTERM to QEMU. After a migration the other node has a step, too. */
 #define ENDING_WAIT_USEC (3 * USEC_PER_SEC)
@@ -79,6 +80,23 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
                 if (r < 0)
                         return r;
         }
+}
+
+int job_claim_deactivate(Job *j, const char *volid, const ClaimOptions *options, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        char storage[STORAGE_ID_MAX];
+        VolumeCall what = { VOLUME_DEACTIVATE, storage, .args = args };
+        JobCall *call;
+        int r = args ? volid_split(volid, storage, &what.volname, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        call = job_call_new(j, err, "releasing volume '%s'", volid);
+        if (!call)
+                return err->code;
+        claim_call(job_get_core(j), &what, options, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
 static int check_lapsed(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
