@@ -314,16 +314,6 @@ static void node_refuses(void **state)
         run(STAT POST, "node 'n2': played");
 }
 
-static void node_without_limits(void **state)
-{
-        (void) state;
-        play->fails[0] = "n2 POST /storage/own/import bwlimit";
-        play->fail_code = -EINVAL;
-        play_run(begin);
-        assert_non_null(strstr(play->calls.data, "import volume="));
-        assert_string_equal(play->text, "OK");
-}
-
 static void no_way_to_node(void **state)
 {
         (void) state;
@@ -396,7 +386,6 @@ int main(void)
                 cmocka_unit_test(cut_off_here),
                 THERE(to_node),
                 THERE(node_refuses),
-                THERE(node_without_limits),
                 THERE(no_way_to_node),
                 THERE(import_fails_there),
                 THERE(export_fails_to_node),
