@@ -145,5 +145,7 @@ int reach_describe(const char *name, const Vg *v, json_object *answer)
 {
         int r = add_luns(v, answer);
 
-        return r < 0 ? r : json_add_bool01(answer, "san", is_group_on_san(name, v));
+        if (r < 0)
+                return r;
+        return json_add_bool01(answer, "san", is_group_on_san(name, v));
 }

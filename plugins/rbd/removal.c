@@ -142,7 +142,9 @@ static int drop_name(RbdStore *s, const char *name, const char *id)
                 return 0;
         if (r >= 0)
                 r = str_printf(&object, "rbd_id.%s", name);
-        return r < 0 ? r : rados_remove(s->io, object);
+        if (r < 0)
+                return r;
+        return rados_remove(s->io, object);
 }
 
 /* A rename adds the new name, changes the pool's directory, and drops the old name. It may have been interrupted. */
@@ -218,7 +220,9 @@ int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
 
         STORE_WATCH(s, "free '%s'", vol->name);
         r = store_open_patiently(s, err);
-        return r < 0 ? r : removal_begin(s, vol->name, err);
+        if (r < 0)
+                return r;
+        return removal_begin(s, vol->name, err);
 }
 
 /* --- interrupted removals */
@@ -412,5 +416,7 @@ int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding
                         err, -EOPNOTSUPP, "code",
                         "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`", code);
         r = store_open(s, err);
-        return r < 0 ? r : each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
+        if (r < 0)
+                return r;
+        return each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
 }

@@ -84,7 +84,9 @@ static int finish_move(RbdStore *s, const Removal *removal)
 
         if (r == -ENOENT || (r >= 0 && strcmp(known, removal->id) != 0))
                 return 0;
-        return r < 0 ? r : rbd_trash_move(s->io, removal->name, DEFERMENT_S);
+        if (r < 0)
+                return r;
+        return rbd_trash_move(s->io, removal->name, DEFERMENT_S);
 }
 
 int trash_settle_move(RbdStore *s, const Removal *removal, STORAGED_ERR)

@@ -35,7 +35,9 @@ static int on_ask(void *userdata, enum worker_question question, json_object *re
         if (!lock)
                 return 0;
         r = cluster_lock_check(lock, err);
-        return r < 0 ? r : cluster_lock_identify(lock, ret);
+        if (r < 0)
+                return r;
+        return cluster_lock_identify(lock, ret);
 }
 
 /* Runs an action of the storage in a worker of its own. `volumes` may be NULL. */

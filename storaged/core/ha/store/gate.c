@@ -66,7 +66,9 @@ static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struc
         r = job_ha_definition_read(j, id, &published, err);
         if (r >= 0)
                 r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &seen_here, err);
-        return r < 0 ? r : published && !str_eq(published, seen_here);
+        if (r < 0)
+                return r;
+        return published && !str_eq(published, seen_here);
 }
 
 /* GATE_E_UNARMED, or what job_ha_gate() returns. */
