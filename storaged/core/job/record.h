@@ -156,7 +156,11 @@ typedef int record_describe_fn(json_object *record, struct Work work, struct Wor
 /* In the texts, {name} and {path} stand for the record's. */
 typedef struct RecordKind {
         enum record_place place;
-        const char *path; /* below the place; '*' stands for the name */
+        const char *path;     /* below the place; '*' stands for the name */
+        const char *owner;    /* the feature that writes these records */
+        const char *since;    /* the first release that wrote them */
+        const char *about;    /* what a record says and when it is written, for the manual */
+        const char *decision; /* the number of the page that gives the reason for a kind after 0.4.0 */
         unsigned flags;
         enum record_leave leave;
         enum record_join join;

@@ -75,7 +75,7 @@ class Docs(unittest.TestCase):
 
     def test_old_releases_are_named_only_in_the_upgrade_page(self):
         allowed = ("docs/upgrade.md", "docs/decisions/", "docs/api.md",
-                   "docs/internals/architecture.md", "docs/internals/develop.md", "docs/internals/promises.md")
+                   "docs/internals/records.md", "docs/internals/develop.md", "docs/internals/promises.md")
         pages = [*PAGES, *glob.glob("docs/man/*", root_dir=REPO), *glob.glob("plugins/*/*.7", root_dir=REPO)]
         old = re.compile(r"(?<![\d.])0\.[12]\.0(?![\d.]\d)|(?:release|[Vv]ersion) 0\.[12]\b|first release")
         self.assertEqual([page for page in pages if not page.startswith(allowed) and old.search(read(page))], [])

@@ -166,62 +166,6 @@ static void each_kind_is_told_from_all_others(void **state)
         }
 }
 
-/* "<cluster>/a/<b>/<c>.json" stands for the place, and for the path with one star. */
-static enum record_kind find_printed(const char *printed)
-{
-        static const char *const places[] = { [RECORD_IN_CLUSTER] = "<cluster>/",
-                                              [RECORD_ON_NODE] = "/var/lib/storaged/",
-                                              [RECORD_IN_RUN] = "/run/storaged/" };
-
-        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++) {
-                const char *rest = str_skip(printed, places[record_kinds[kind].place]);
-                char path[256];
-
-                if (!rest)
-                        continue;
-                (void) snprintf(path, sizeof(path), "%.*s%s%s", (int) strcspn(rest, "<"), rest,
-                                strchr(rest, '<') ? "*" : "", strchr(rest, '<') ? strrchr(rest, '>') + 1 : "");
-                if (str_eq(path, record_kinds[kind].path))
-                        return kind;
-        }
-        fail_msg("the table of kinds has no %s", printed);
-        return 0;
-}
-
-static void the_manual_has_the_same_table(void **state)
-{
-        static const char *const restored[] = { [RESTORE_NEVER] = " no ",
-                                                [RESTORE_MISSING] = " if missing ",
-                                                [RESTORE_WITH_STORAGE] = " with its storage ",
-                                                [RESTORE_NAMED] = " if named ",
-                                                [RESTORE_ALWAYS] = " yes " };
-        bool is_listed[RECORD_KIND_MAX] = { 0 };
-        AUTO(freep) char *page = NULL;
-        char *rest;
-
-        (void) state;
-        assert_int_equal(fs_read_file("docs/internals/architecture.md", 1 << 20, &page, NULL), 0);
-        rest = strstr(page, "| restored |\n|---");
-        assert_non_null(rest);
-        rest = strstr(rest, "|\n| ") + 2;
-        while (*rest == '|') {
-                AUTO(strlist_deinit) StrList cells = STRLIST_INIT, quoted = STRLIST_INIT;
-
-                assert_int_equal(strlist_split(&cells, strsep(&rest, "\n"), "|"), 0);
-                assert_int_equal(cells.n, 4);
-                assert_int_equal(strlist_split(&quoted, cells.items[1], "`"), 0);
-                for (size_t i = 1; i < quoted.n; i += 2) {
-                        enum record_kind kind = find_printed(quoted.items[i]);
-
-                        is_listed[kind] = true;
-                        assert_string_equal(cells.items[3], restored[record_kinds[kind].restore]);
-                }
-        }
-        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
-                if (!is_listed[kind])
-                        fail_msg("docs/internals/architecture.md has no row for %s", record_kinds[kind].path);
-}
-
 static void each_kind_of_work_is_described(void **state)
 {
         static const char *const expected[] = {
@@ -306,7 +250,6 @@ int main(void)
                 TEST(a_name_stays_in_its_directory),
                 TEST(a_list_has_damaged_records_but_no_temporary_files),
                 TEST(each_kind_is_told_from_all_others),
-                TEST(the_manual_has_the_same_table),
                 TEST(each_kind_of_work_is_described),
                 TEST(a_name_is_one_word_in_the_commands),
         };

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Gives scripts access to the daemon's table of record kinds.
+ *
+ *   record-kinds                 prints a line for each kind, with tabs between the columns
+ *   record-kinds NUMBER FILE...  reads the files as records of the kind in that line, counted from 0
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/job/record.h"
+
+static void print_kind(const RecordKind *kind)
+{
+        static const char *const places[] = {
+                [RECORD_IN_CLUSTER] = "etc/pve",
+                [RECORD_ON_NODE] = "var/lib/storaged",
+                [RECORD_IN_RUN] = "run/storaged",
+        };
+        static const char *const restored[] = {
+                [RESTORE_NEVER] = "no",
+                [RESTORE_MISSING] = "if missing",
+                [RESTORE_WITH_STORAGE] = "with its storage",
+                [RESTORE_NAMED] = "if named",
+                [RESTORE_ALWAYS] = "yes",
+        };
+
+        printf("%s/%s\t%s\t%s\t", places[kind->place], kind->path, kind->about ?: "", kind->owner ?: "");
+        printf("%s", kind->flags & RECORD_OPAQUE ? "its own" : "JSON");
+        if (kind->version > 0)
+                printf(", version %u", kind->version);
+        printf("\t%s\t", kind->since ?: "");
+        printf("%s\t%s\n", restored[kind->restore], kind->decision ?: "");
+}
+
+static bool can_read(enum record_kind kind, const char *path)
+{
+        json_object *record = NULL;
+        int r = record_load_file(kind, path, &record);
+
+        if (r < 0)
+                fprintf(stderr, "%s: %s\n", path, strerror(-r));
+        json_object_put(record);
+        return r >= 0;
+}
+
+int main(int argc, char **argv)
+{
+        unsigned long number;
+
+        if (argc == 1) {
+                for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
+                        print_kind(&record_kinds[kind]);
+                return EXIT_SUCCESS;
+        }
+        number = strtoul(argv[1], NULL, 10);
+        if (number >= RECORD_KIND_MAX) {
+                fprintf(stderr, "there is no kind %s\n", argv[1]);
+                return EXIT_FAILURE;
+        }
+        for (int i = 2; i < argc; i++)
+                if (!can_read(number, argv[i]))
+                        return EXIT_FAILURE;
+        return EXIT_SUCCESS;
+}
