@@ -5,6 +5,10 @@ import re
 from . import net, node, san, systemd
 from .state import wait_for
 
+# For a cluster that `pvecm create` has made. The nodes share the host's processors, so they need more time for Corosync's token.
+SLOW_TOKEN = r"""conf=$(sed 's/^totem {/&\n token: 10000\n seqno_unchanged_const: 2/' /etc/pve/corosync.conf)
+echo "$conf" > /etc/pve/corosync.conf; pvecm reload"""
+
 
 def on_all(nodes, work):
     """Calls work(n) for all nodes at once; the first failure is raised when all have ended."""
@@ -21,6 +25,9 @@ def start_node(lab, n):
     settings = lab.settings()
     if settings.get("systemd"):  # such a node starts the units that were enabled on it
         systemd.wait_booted(lab, n)
+        return
+    if settings.get("defaults"):
+        _script(lab, n, "defaults-up")
         return
     if settings["luns"] or lab.is_running(san.SERVER):
         _script(lab, n, "san-up", *net.PORTALS)

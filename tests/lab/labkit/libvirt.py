@@ -8,13 +8,13 @@ import shutil
 from . import cluster, node
 from .state import HERE, run
 
-PROGRAMS = ("/usr/sbin/libvirtd", "/usr/bin/virsh", "/usr/lib/libvirt/libvirt_iohelper",
+PROGRAMS = ("/usr/sbin/libvirtd", "/usr/bin/virsh", "/usr/lib/libvirt/libvirt_iohelper", "/usr/lib/libvirt/virt-aa-helper",
             "/usr/lib/*/libvirt/connection-driver/libvirt_driver_qemu.so", "/usr/lib/*/libvirt/connection-driver/libvirt_driver_secret.so",
             "/usr/lib/*/libvirt/storage-file/*.so")
 
 
-def up(lab):
-    """Also after each boot from now on."""
+def up(lab, nodes=None):
+    """Starts libvirt on these nodes, by default on all. From now on, it also starts on each node that boots."""
     top = os.path.join(lab.share, "libvirt")
     programs = [path for pattern in PROGRAMS for path in glob.glob(pattern)]
     libraries = re.findall(r"=> (/\S+)", run(["ldd", *programs]).stdout)
@@ -24,6 +24,8 @@ def up(lab):
             shutil.copy(path, top + path)
     shutil.copytree("/usr/share/libvirt", top + "/usr/share/libvirt", dirs_exist_ok=True)
     shutil.copy(os.path.join(HERE, "../../hooks/libvirt/qemu"), os.path.join(lab.share, "libvirt-hook"))
-    first, *others = node.all_of(lab)
+    if lab.settings().get("apparmor"):
+        shutil.copytree(run([os.path.join(HERE, "apparmor")]).stdout.strip(), os.path.join(lab.share, "apparmor"), dirs_exist_ok=True)
+    first, *others = nodes or node.all_of(lab)
     node.must(lab, first, "/share/node/libvirt-up", timeout=600)  # finds out what QEMU can do, for all
     cluster.on_all(others, lambda n: node.must(lab, n, "/share/node/libvirt-up", timeout=600))

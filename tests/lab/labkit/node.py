@@ -70,6 +70,8 @@ def boot(lab, n):
     """Switches the node on; wait_ready() tells when it answers."""
     settings = lab.settings()
     arguments = ["net.ifnames=0", "loglevel=5", f"lab={lab.dir}", f"node={n}", f"nodes={settings['nodes']}", f"build={settings['build']}"]
+    if settings.get("apparmor"):
+        arguments.append("lsm=apparmor")  # the default of Debian's other kernels
     if n in settings.get("emulated", []):
         lab.start(name(n), emulated.argv(lab, n, arguments))
         return

@@ -6,13 +6,13 @@ import shutil
 from . import node
 from .state import HERE, run, wait_for
 
-DISKS = ("fresh", "full")
+DISKS = ("fresh", "full", "site")
 APT = "DEBIAN_FRONTEND=noninteractive apt-get -y -q -o Dpkg::Use-Pty=0"
 
 
-def disks():
-    """The directory of the disk images; the first call makes them."""
-    return run([os.path.join(HERE, "systemd", "disks")]).stdout.strip()
+def disks(disk="full"):
+    """The directory that has the image of this disk; the first call makes it."""
+    return run([os.path.join(HERE, "systemd", "disks"), "site" if disk == "site" else "systemd"]).stdout.strip()
 
 
 def wait_booted(lab, n):

@@ -20,9 +20,6 @@ IMAGES = "/var/lib/libvirt/images"
 GUESTS = {DOMAIN, "uefi", "db"}
 ALONE = """set -e; /share/node/service-control stop corosync; rm -r /etc/corosync/* /var/lib/corosync/*
 mkdir -p /etc/pve; ln -s /build/pvesm /usr/local/bin/pvecm"""
-# As in cluster-up: the token would take half of a node's time.
-CALM = r"""conf=$(sed 's/^totem {/&\n token: 10000\n seqno_unchanged_const: 2/' /etc/pve/corosync.conf)
-echo "$conf" > /etc/pve/corosync.conf; pvecm reload"""
 GUARD = "setsid /build/storaged-guard >> /run/storaged-guard.log 2>&1 < /dev/null & echo $! > /run/storaged-guard.pid"
 BY_HAND = f"""<domain type='qemu'><name>{DOMAIN}</name><memory unit='MiB'>16</memory><os><type arch='x86_64' machine='pc'>hvm</type></os><devices>
 <disk type='block'><driver type='raw' cache='none'/><source dev='/dev/ibm/web01'/><target dev='vda'/></disk>
@@ -62,7 +59,7 @@ class BringIn(HaWords, LabCase):
     def test_guests_move_and_fail_over(self):
         cluster.on_all(ALL, lambda n: (self.must(n, ALONE, timeout=120), cluster.start_storaged(self.lab, n)))
         self.must(1, "pvecm create lab --link0 10.77.1.1", timeout=300)
-        self.must(1, CALM, timeout=300)
+        self.must(1, cluster.SLOW_TOKEN, timeout=300)
         self.join(2)
         self.on_lun(1, (1, 2), f"pvesm lun create-vg {san.wwid(1)} --vgname ibm")
         self.must(1, "pvesm add lvm ibm --vgname ibm --shared 1", timeout=120)
