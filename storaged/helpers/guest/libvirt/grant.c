@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "helpers/guest/layers.h"
+#include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/fit.h"
 
 #define CONF_MAX (1u << 20)
@@ -91,6 +92,9 @@ int grant_disk(virDomain *domain, const char *root, json_object *args, struct st
         const bool writes = !xml_child(disk, "readonly");
         struct stat st;
 
+        /* A new device may have the number of a layer that the guest once had. */
+        if (r >= 0)
+                r = apparmor_remove_denial(domain, root, path, err);
         if (r < 0 || user.uid == 0 || stat(path, &st) < 0 || !layers_is_denied(path, user.uid, user.gid, writes) ||
             give_file(path, &st, user, writes, is_relabelled(root, xmlDocGetRootElement(doc), disk)))
                 return r;

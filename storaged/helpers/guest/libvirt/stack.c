@@ -19,6 +19,7 @@
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/place.h"
@@ -36,7 +37,7 @@
 typedef struct Stack {
         virDomain *domain;
         json_object *args, **ret;
-        const char *disk;
+        const char *root, *disk;
         char *parking[2]; /* the two empty overlays */
         xmlDoc *live;
         xmlNode *top; /* the <disk> in `live` */
@@ -125,7 +126,7 @@ static int op_check(Stack *s)
                 return error_set(s->err, -EOPNOTSUPP,
                                  "its disk %s needs type='block' and the driver type 'qcow2': stop the guest first",
                                  s->disk);
-        return 0;
+        return apparmor_check_rules(s->domain, s->root, s->err);
 }
 
 static int op_show(Stack *s)
@@ -294,6 +295,9 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                 if (path && are_devices &&
                     !disk_xml_cache_tables(xml_child(row, "driver"), read_size(s, get_target(disk))))
                         return -ENOMEM;
+                /* The new device may have the number of a layer that the guest once had. */
+                if (path && are_devices && apparmor_remove_denial(s->domain, s->root, path, s->err) < 0)
+                        return s->err->code;
         }
         text = xml_to_text(doc);
         snapshot = virDomainSnapshotCreateXML(s->domain, text,
@@ -370,6 +374,17 @@ static int prepare_base(Stack *s)
         return r;
 }
 
+/* Lets libvirt grant what a merge writes to: its base, and the header of a layer above. A template has no link. */
+static int remove_denials_of_links(Stack *s)
+{
+        int r = read_disk(s);
+
+        LAYER_EACH (layer, s->top)
+                if (r >= 0 && is_link(layer))
+                        r = apparmor_remove_denial(s->domain, s->root, get_path(layer), s->err);
+        return r;
+}
+
 /* libvirt takes no name for the header above: it writes that of the base, and "pin" corrects it. */
 static int op_commit(Stack *s)
 {
@@ -377,6 +392,8 @@ static int op_commit(Stack *s)
                 json_get(s->args, "backing") ? VIR_DOMAIN_BLOCK_COMMIT_RELATIVE : VIR_DOMAIN_BLOCK_COMMIT_ACTIVE;
         int r = json_get(s->args, "backing") ? prepare_base(s) : 0;
 
+        if (r >= 0)
+                r = remove_denials_of_links(s);
         if (r < 0)
                 return r;
         r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
@@ -455,6 +472,8 @@ static int unpark(Stack *s)
         AUTO(freep) char *below = NULL; /* a copy, because end_job() reads the disk anew */
         int r = str_set(&below, get_path(xml_child(s->top, "backingStore")));
 
+        if (r >= 0 && is_parked(s))
+                r = apparmor_remove_denial(s->domain, s->root, below, s->err);
         if (r >= 0 && is_parked(s))
                 r = check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay")
                             ?: end_job(s, below);
@@ -579,7 +598,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
                 { "push", op_push },           { "commit", op_commit }, { "tidy", op_tidy },
                 { "flush-all", op_flush_all }, { "resize", op_resize }, { "thin-copy", op_thin_copy },
         };
-        AUTO(stack_deinit) Stack s = { .domain = domain, .args = args, .ret = ret, .err = err };
+        AUTO(stack_deinit) Stack s = { .domain = domain, .root = root, .args = args, .ret = ret, .err = err };
         char uuid[VIR_UUID_STRING_BUFLEN];
         int r = check_call(&s, virDomainGetUUIDString(domain, uuid), "read the state");
 

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "helpers/guest/libvirt/apparmor.h"
+
+#include "base/fs.h"
+
+#define RULES_DIRECTORY "/etc/apparmor.d/libvirt"
+#define RULES_MAX (10u << 20) /* libvirt's own limit */
+
+typedef struct Rules {
+        char *file;
+        char *text; /* NULL if libvirt has generated no rules for the guest */
+} Rules;
+
+static void rules_deinit(Rules *rules)
+{
+        free(rules->file);
+        free(rules->text);
+}
+
+static int refuse(const Rules *rules, int r, struct storaged_error *err)
+{
+        return error_set(err, r,
+                         "can't change its AppArmor rules in %s: %s. Make that file writable, or stop the guest",
+                         rules->file, strerror(-r));
+}
+
+static int read_rules(virDomain *domain, const char *root, Rules *rules, struct storaged_error *err)
+{
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        int r;
+
+        if (virDomainGetUUIDString(domain, uuid) < 0)
+                return domain_fail("read the state", err);
+        if (str_printf(&rules->file, "%s" RULES_DIRECTORY "/libvirt-%s.files", root, uuid) < 0)
+                return -ENOMEM;
+        r = fs_read_file(rules->file, RULES_MAX, &rules->text, NULL);
+        if (r < 0 && r != -ENOENT)
+                return refuse(rules, r, err);
+        return 0;
+}
+
+int apparmor_check_rules(virDomain *domain, const char *root, struct storaged_error *err)
+{
+        AUTO(rules_deinit) Rules rules = { 0 };
+        int r = read_rules(domain, root, &rules, err);
+
+        if (r < 0 || !rules.text)
+                return r;
+        if (access(rules.file, W_OK) < 0)
+                return refuse(&rules, -errno, err);
+        return 0;
+}
+
+/* Removes each occurrence of `line`, and returns whether there was one. */
+static bool remove_line(char *text, const char *line)
+{
+        bool is_found = false;
+
+        for (char *at = strstr(text, line); at; at = strstr(at, line)) {
+                const char *rest = at + strlen(line);
+
+                memmove(at, rest, strlen(rest) + 1);
+                is_found = true;
+        }
+        return is_found;
+}
+
+int apparmor_remove_denial(virDomain *domain, const char *root, const char *path, struct storaged_error *err)
+{
+        AUTO(rules_deinit) Rules rules = { 0 };
+        AUTO(freep) char *real = NULL, *denial = NULL;
+        int r = read_rules(domain, root, &rules, err);
+
+        if (r < 0 || !rules.text)
+                return r;
+        real = realpath(path, NULL);
+        if (!real)
+                return 0; /* a network disk has no rule, and libvirt reports a missing file */
+        if (str_printf(&denial, "  deny \"%s\" w,\n", real) < 0)
+                return -ENOMEM;
+        if (!remove_line(rules.text, denial))
+                return 0;
+        r = fs_write_atomic(rules.file, rules.text, strlen(rules.text), 0644);
+        if (r < 0)
+                return refuse(&rules, r, err);
+        return 0;
+}
