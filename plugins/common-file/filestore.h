@@ -5,10 +5,10 @@
  * embeds a FileStore as the FIRST member of its own struct, to which `self` points, and adds FILESTORE_OPERATIONS to
  * its table of operations.
  *
- * A storage has two trees. The control tree lists, creates, renames and removes files; for nfs it speaks to the server
- * itself, so it can't hang in the kernel. The data tree is a local directory (for nfs the mount), where qemu-img,
- * qemu-nbd, tar and the streams work. For dir both are the same tree. Each operation first calls the plugin's `reach`
- * for the trees that it needs.
+ * A storage has two trees. The control tree lists, creates, renames and removes files. The data tree is a local
+ * directory or a mount, where qemu-img, qemu-nbd, tar and the streams work. Usually both are the same tree; for cephfs,
+ * and for an NFS export that is not mounted, the control tree speaks to the server itself. Each operation first calls
+ * the plugin's `reach` for the trees that it needs.
  */
 #include <storaged/plugin.h>
 
@@ -35,6 +35,8 @@ typedef struct FileStoreKind {
         int (*reach)(FileStore *fs, unsigned planes, struct storaged_error *err);
         /* Findings that only this type has, called after reach(); or NULL. */
         int (*health)(FileStore *fs, storaged_finding_fn fn, void *userdata, struct storaged_error *err);
+        /* Fails if a request for a file lock would hang. Called after reach(), before work that needs one; or NULL. */
+        int (*check_locks)(FileStore *fs, struct storaged_error *err);
 } FileStoreKind;
 
 struct FileStore {
@@ -83,6 +85,9 @@ int filestore_mark(FileStore *fs, const struct storaged_identify_spec *spec, uin
  * keeps that mount alive, so it ends with this process at the latest.
  */
 int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR);
+/* The same without a tree, so root need not be able to read the mount. Returns an O_PATH descriptor of its root. */
+int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR),
+                               STORAGED_ERR);
 bool filestore_is_trial_path(const struct storaged_host *host, const char *path);
 /* The user of libvirt's QEMU on this node, until the next getpwnam(); NULL: there is no libvirt. */
 const struct passwd *filestore_find_guest_user(const char *root);

@@ -194,7 +194,7 @@ static void tell_names(Checkup *c)
 
 int filestore_health(void *self, storaged_finding_fn fn, void *userdata, struct storaged_error *err)
 {
-        FileStore *fs = self;
+        AUTO(store_leavep) FileStore *fs = self;
         Checkup c = { .fs = fs, .fn = fn, .userdata = userdata };
         int r = store_reach(fs, FILESTORE_CONTROL, err);
 

@@ -45,8 +45,11 @@ int holders_query(FileStore *fs, const char *rel)
 
 int holders_refuse_busy(FileStore *fs, STORAGED_VOL, const char *rel, struct storaged_error *err)
 {
-        int r = fs->data ? holders_query(fs, rel) : 0;
+        int r = store_check_locks(fs, err);
 
+        if (r < 0)
+                return r;
+        r = fs->data ? holders_query(fs, rel) : 0;
         if (r == HOLDER_WRITER || r == HOLDER_READER)
                 return error_set(
                         err, -EBUSY,
@@ -73,6 +76,8 @@ int filestore_holders(void *self, STORAGED_VOL, storaged_holder_fn fn, void *use
         char rel[TREE_PATH_MAX];
         int r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
 
+        if (r >= 0)
+                r = store_check_locks(fs, err);
         if (r < 0)
                 return r;
         r = holders_query(fs, rel);

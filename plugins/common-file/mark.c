@@ -12,19 +12,19 @@
 #include "common-file/store.h"
 
 #define MARK_PREFIX ".storaged-mark-"
-#define MARK_NAME_MAX 33
 #define MARK_OLD_NS (INT64_C(24) * 60 * 60 * 1000000000)
 #define MARK_MODE 0644u
 
+/* The random name is proof enough. An NFS server that has just restarted would not let us read the file. */
 static int mark_look(FileStore *fs, const char *rel, const char *name, uint32_t *ret, struct storaged_error *err)
 {
-        AUTO(freep) char *text = NULL;
-        size_t n = 0;
-        int r = tree_read_file(fs->control, rel, MARK_NAME_MAX, &text, &n);
+        TreeAttr attr;
+        int r = fs->control->ops->stat(fs->control, rel, &attr);
 
         if (r < 0 && r != -ENOENT)
                 return store_fail(fs, err, r, "read", rel);
-        *ret = r >= 0 && n == strlen(name) && memcmp(text, name, n) == 0 ? STORAGED_MARK_LOOK : STORAGED_MARK_MISSING;
+        *ret = r >= 0 && attr.type == TREE_FILE && attr.bytes == strlen(name) ? STORAGED_MARK_LOOK
+                                                                              : STORAGED_MARK_MISSING;
         return 0;
 }
 

@@ -266,7 +266,7 @@ int filestore_list(void *self, const struct storaged_list_filter *filter, storag
 {
         static const uint32_t others[] = { STORAGED_CONTENT_ISO, STORAGED_CONTENT_VZTMPL, STORAGED_CONTENT_BACKUP,
                                            STORAGED_CONTENT_SNIPPETS, STORAGED_CONTENT_IMPORT };
-        FileStore *fs = self;
+        AUTO(store_leavep) FileStore *fs = self;
         Rows rows = { .fs = fs, .filter = filter, .fn = fn, .userdata = userdata };
         int r = store_reach(fs, FILESTORE_CONTROL, err);
 
@@ -292,7 +292,7 @@ int filestore_list(void *self, const struct storaged_list_filter *filter, storag
 
 int filestore_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, struct storaged_error *err)
 {
-        FileStore *fs = self;
+        AUTO(store_leavep) FileStore *fs = self;
         Rows rows = { .fs = fs, .fn = fn, .userdata = userdata, .content = vol->content, .is_whole = true };
         char rel[TREE_PATH_MAX];
         TreeAttr attr, side;

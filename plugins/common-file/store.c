@@ -71,8 +71,11 @@ static bool is_full(FileStore *fs)
 int store_qemu_img(FileStore *fs, const char *const *argv, const char *action, const char *rel,
                    struct storaged_error *err)
 {
-        int r = qemu_img_run(&(ImageDir) { fs->host, fs->kind->type, fs->storage, fs->path }, argv, action, rel, err);
+        int r = store_check_locks(fs, err);
 
+        if (r < 0)
+                return r;
+        r = qemu_img_run(&(ImageDir) { fs->host, fs->kind->type, fs->storage, fs->path }, argv, action, rel, err);
         if (r == -ENOSPC || (r == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs)))
                 return store_fail(fs, err, -ENOSPC, action, rel);
         return r;

@@ -29,6 +29,18 @@ static inline int store_reach(FileStore *fs, unsigned planes, struct storaged_er
         return r;
 }
 
+/* Ends a query: its open tree would keep the administrator from unmounting the storage. */
+static inline void store_leavep(FileStore **fs)
+{
+        if ((*fs)->mount_id != 0)
+                filestore_release_mount(*fs);
+}
+
+static inline int store_check_locks(FileStore *fs, struct storaged_error *err)
+{
+        return fs->kind->check_locks ? fs->kind->check_locks(fs, err) : 0;
+}
+
 /* The fault point TYPE.point. */
 int store_fault(FileStore *fs, const char *point, struct storaged_error *err);
 /* Call it just before the step that makes a change visible: -ESTALE if the storage's lock was lost. */

@@ -5,6 +5,7 @@
  */
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,9 +47,10 @@ bool filestore_is_trial_path(const struct storaged_host *host, const char *path)
         return str_skip(str_skip(path, host->run_dir) ?: "", "/" PREFIX);
 }
 
-int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)
+int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)
 {
         AUTO(freep) char *path = NULL;
+        AUTO(closep) int root = -EBADF;
         int r;
 
         remove_leftovers(fs->host->run_dir);
@@ -57,12 +59,25 @@ int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const c
         if (mkdir(path, 0700) < 0)
                 return error_set(err, -errno, "cannot create the directory %s: %s", path, strerror(errno));
         r = mount(fs, path, err);
-        if (r >= 0) {
-                r = tree_local_new(path, &fs->data);
-                if (r >= 0)
-                        return remove_place(path, err);
-                (void) error_set(err, r, "cannot open the root of the mount: %s", strerror(-r));
+        if (r >= 0 && (root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0)
+                r = error_set(err, -errno, "cannot open the root of the mount: %s", strerror(errno));
+        if (r < 0) {
+                (void) remove_place(path, NULL);
+                return r;
         }
-        (void) remove_place(path, NULL);
-        return r;
+        r = remove_place(path, err);
+        return r < 0 ? r : TAKE_FD(root);
+}
+
+int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)
+{
+        AUTO(closep) int root = filestore_open_trial_mount(fs, mount, err);
+        char path[32];
+        int r;
+
+        if (root < 0)
+                return root;
+        (void) snprintf(path, sizeof(path), "/proc/self/fd/%d", root);
+        r = tree_local_new(path, &fs->data);
+        return r < 0 ? error_set(err, r, "cannot open the root of the mount: %s", strerror(-r)) : 0;
 }

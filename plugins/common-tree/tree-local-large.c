@@ -21,7 +21,7 @@ typedef struct Entry {
 } Entry;
 
 typedef struct Batch {
-        int fd;
+        int fd, attr_flags;
         size_t n;
         atomic_size_t next; /* first entry that no thread has taken */
         Entry entries[BATCH_MAX];
@@ -34,6 +34,7 @@ static int batch_read(Batch *b, LocalDir *d)
         size_t used = 0;
 
         b->fd = d->fd;
+        b->attr_flags = d->attr_flags;
         b->next = 0;
         while (b->n < BATCH_MAX && sizeof(b->names) - used >= TREE_PATH_MAX) {
                 const char *name;
@@ -56,7 +57,7 @@ static void *batch_stat(void *userdata)
         Batch *b = userdata;
 
         for (size_t i; (i = atomic_fetch_add(&b->next, 1)) < b->n;)
-                b->entries[i].error = tree_local_attr(b->fd, b->entries[i].name, 0, &b->entries[i].attr);
+                b->entries[i].error = tree_local_attr(b->fd, b->entries[i].name, b->attr_flags, &b->entries[i].attr);
         return NULL;
 }
 

@@ -33,10 +33,26 @@ static void attr_from_statx(const struct statx *x, TreeAttr *ret)
         };
 }
 
+/* Renews the cached attributes. It does not ask for times, because NFS would first write back all cached data. */
+static int ask_server(int dir, const char *name)
+{
+        const int flags = AT_STATX_FORCE_SYNC | AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT;
+        struct statx x;
+
+        return statx(dir, name, flags, STATX_MODE | STATX_NLINK, &x) < 0 && errno != ENOENT ? -errno : 0;
+}
+
 int tree_local_attr(int fd, const char *name, int flags, TreeAttr *ret)
 {
         struct statx x;
 
+        if (flags & AT_STATX_FORCE_SYNC) {
+                int r = ask_server(fd, name);
+
+                if (r < 0)
+                        return r;
+                flags = (flags & ~AT_STATX_FORCE_SYNC) | AT_STATX_DONT_SYNC;
+        }
         if (statx(fd, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | flags, STATX_BASIC_STATS, &x) < 0)
                 return -errno;
         attr_from_statx(&x, ret);
@@ -49,7 +65,10 @@ int tree_local_dir_open(LocalDir *d, Tree *t, int below, const char *path)
 
         d->at = d->n = 0;
         d->fd = fd < 0 ? -EBADF : fd;
-        return fd < 0 ? fd : 0;
+        d->attr_flags = tree_local_get_attr_flags(t);
+        if (fd < 0)
+                return fd;
+        return d->attr_flags ? ask_server(fd, "") : 0;
 }
 
 void tree_local_dir_close(LocalDir *d)
@@ -88,7 +107,7 @@ int tree_local_dir_next(LocalDir *d, const char **ret_name, TreeAttr *ret_attr)
                 d->at += e->d_reclen;
                 if (e->d_name[0] == '.' && (!e->d_name[1] || strcmp(e->d_name, "..") == 0))
                         continue;
-                r = ret_attr ? tree_local_attr(d->fd, e->d_name, 0, ret_attr) : 0;
+                r = ret_attr ? tree_local_attr(d->fd, e->d_name, d->attr_flags, ret_attr) : 0;
                 if (r == -ENOENT)
                         continue; /* removed meanwhile */
                 if (r < 0)
@@ -101,9 +120,12 @@ int tree_local_dir_next(LocalDir *d, const char **ret_name, TreeAttr *ret_attr)
 int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, void *userdata)
 {
         AUTO(tree_local_dir_close) LocalDir d;
+        int r = tree_local_refresh_parents(t, dir);
         int base = tree_local_base(t, &dir);
-        int r = tree_local_dir_open(&d, t, base, dir);
 
+        d.fd = -EBADF;
+        if (r >= 0)
+                r = tree_local_dir_open(&d, t, base, dir);
         for (size_t n = 0; r >= 0; n++) {
                 TreeAttr attr, *wanted = flags & TREE_NAMES_ONLY ? NULL : &attr;
                 const char *name;
@@ -124,13 +146,32 @@ int tree_local_list(Tree *t, const char *dir, unsigned flags, TreeEntryFn fn, vo
         return r;
 }
 
-/* Without the times, because NFS would first write back what a guest has cached. */
-static int ask_server(int dir, const char *name)
+/* Asks the server for each directory above `path`. Returns a descriptor of the last one. */
+static int open_parent_afresh(Tree *t, const char *path)
 {
-        const int flags = AT_STATX_FORCE_SYNC | AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW;
-        struct statx x;
+        AUTO(closep) int dir = -EBADF;
 
-        return statx(dir, name, flags, STATX_MODE | STATX_NLINK, &x) < 0 && errno != ENOENT ? -errno : 0;
+        for (const char *end = path; end; end = *end ? strchr(end + 1, '/') : NULL) {
+                AUTO(freep) char *above = strndup(path, (size_t) (end - path));
+                int r;
+
+                closep(&dir);
+                dir = above ? tree_local_openat(t, above, O_PATH | O_DIRECTORY, 0) : -ENOMEM;
+                r = dir < 0 ? dir : ask_server(dir, "");
+                if (r < 0)
+                        return r;
+        }
+        return TAKE_FD(dir);
+}
+
+int tree_local_refresh_parents(Tree *t, const char *path)
+{
+        AUTO(closep) int dir = -EBADF;
+
+        if (!tree_local_get_attr_flags(t))
+                return 0;
+        dir = open_parent_afresh(t, path);
+        return dir >= 0 || tree_is_no_directory(dir) ? 0 : dir;
 }
 
 /*
@@ -140,19 +181,12 @@ static int ask_server(int dir, const char *name)
 int tree_local_refresh(Tree *t, const char *path)
 {
         AUTO(tree_local_dir_close) LocalDir d = { .fd = -EBADF };
-        AUTO(closep) int dir = -EBADF;
+        AUTO(closep) int dir = open_parent_afresh(t, path);
         const char *file = basename(path), *name;
-        int r = 0;
+        int r;
 
-        for (const char *end = path; end; end = strchr(end + 1, '/')) {
-                AUTO(freep) char *above = strndup(path, (size_t) (end - path));
-
-                closep(&dir);
-                dir = above ? tree_local_openat(t, above, O_PATH | O_DIRECTORY, 0) : -ENOMEM;
-                r = dir < 0 ? dir : ask_server(dir, "");
-                if (r < 0)
-                        return tree_is_no_directory(r) ? 0 : r;
-        }
+        if (dir < 0)
+                return tree_is_no_directory(dir) ? 0 : dir;
         if (tree_local_is_local_fs(dir))
                 return 0;
         r = ask_server(dir, file) ?: tree_local_dir_open(&d, t, dir, "");

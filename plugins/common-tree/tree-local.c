@@ -28,7 +28,7 @@ typedef struct LocalTree {
         int root_fd;
         LocalLink links[LINKS_MAX];
         size_t n_links;
-        bool has_openat2;
+        bool has_openat2, is_uncached;
 } LocalTree;
 
 struct TreeFile {
@@ -164,35 +164,48 @@ int tree_local_open_parent(Tree *t, const char *path, const char **ret_name)
         return fd;
 }
 
+void tree_local_set_uncached(Tree *t, bool is_uncached)
+{
+        local(t)->is_uncached = is_uncached;
+}
+
+int tree_local_get_attr_flags(Tree *t)
+{
+        return local(t)->is_uncached ? AT_STATX_FORCE_SYNC : 0;
+}
+
 static int local_stat(Tree *t, const char *path, TreeAttr *ret)
 {
         const char *name, *rest = path;
         AUTO(closep) int fd = -EBADF;
-        int base;
+        int base, r = tree_local_refresh_parents(t, path);
 
+        if (r < 0)
+                return r;
         base = tree_local_base(t, &rest);
         if (!*rest)
                 return tree_local_attr(base, "", AT_EMPTY_PATH, ret);
         fd = tree_local_open_parent(t, path, &name);
-        return fd < 0 ? fd : tree_local_attr(fd, name, 0, ret);
+        return fd < 0 ? fd : tree_local_attr(fd, name, tree_local_get_attr_flags(t), ret);
 }
 
 static int local_open(Tree *t, const char *path, TreeFile **ret)
 {
         AUTO(freep) TreeFile *f = malloc(sizeof(*f));
         AUTO(closep) int fd = -EBADF;
-        struct stat st;
+        struct statx x;
+        int r = f ? tree_local_refresh_parents(t, path) : -ENOMEM;
 
-        if (!f)
-                return -ENOMEM;
+        if (r < 0)
+                return r;
         /* O_NONBLOCK: opening a FIFO must not block */
         fd = tree_local_openat(t, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
         if (fd < 0)
                 return fd;
-        if (fstat(fd, &st) < 0)
+        if (statx(fd, "", AT_EMPTY_PATH, STATX_TYPE, &x) < 0)
                 return -errno;
-        if (!S_ISREG(st.st_mode))
-                return S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL;
+        if (!S_ISREG(x.stx_mode))
+                return S_ISDIR(x.stx_mode) ? -EISDIR : -EINVAL;
         f->fd = TAKE_FD(fd);
         *ret = TAKE(f);
         return 0;

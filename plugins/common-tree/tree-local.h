@@ -26,10 +26,15 @@ void tree_local_forget_links(Tree *t);
 int tree_local_openat_below(Tree *t, int fd, const char *path, int flags, uint32_t mode);
 /* Attributes of a name, without following a link; `flags` as for statx(2). For any thread. */
 int tree_local_attr(int fd, const char *name, int flags, TreeAttr *ret);
+/* The `flags` that tree_local_attr() needs in this tree. */
+int tree_local_get_attr_flags(Tree *t);
+/* In an uncached tree, asks the server for each directory above `path`. What is missing is skipped. */
+int tree_local_refresh_parents(Tree *t, const char *path);
 
 /* A directory being read; uses the buffer of the caller. For any thread, one at a time. */
 typedef struct LocalDir {
         int fd; /* owned; -EBADF: none */
+        int attr_flags;
         size_t at, n;
         _Alignas(struct dirent64) char buf[16 * 1024];
 } LocalDir;

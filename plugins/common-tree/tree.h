@@ -141,6 +141,11 @@ int tree_local_stat_target(Tree *t, const char *path, TreeAttr *ret);
  * files in the last one whose names end in that of `path`. What is missing is skipped.
  */
 int tree_local_refresh(Tree *t, const char *path);
+/*
+ * Whether stat, list and open ask the file server instead of trusting the kernel's cache, which hides the changes of
+ * other nodes for up to a minute. Off at first.
+ */
+void tree_local_set_uncached(Tree *t, bool is_uncached);
 TreeSpace tree_local_space_of(const struct statvfs *v);
 /* openat2(2) below the root, without following links; a new descriptor or -errno. */
 int tree_local_openat(Tree *t, const char *path, int flags, uint32_t mode);

@@ -110,7 +110,7 @@ static void on_mountd_connected(struct rpc_context *rpc, int status, void *data,
         ExportQuestion *q = userdata;
 
         (void) data;
-        if (status == RPC_STATUS_SUCCESS && rpc_mount_export_async(rpc, on_exports, q) == 0)
+        if (status == RPC_STATUS_SUCCESS && RPC_SEND(rpc_mount3_export, rpc, on_exports, q) == 0)
                 return;
         q->is_done = true;
         q->status = status == RPC_STATUS_SUCCESS ? -EIO : -EPROTONOSUPPORT;

@@ -3,11 +3,14 @@
 #include "nfs/nfs-fencing.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pwd.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 
 #include "common-file/layout.h"
+#include "nfs/nfs-mount.h"
 
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000
@@ -117,7 +120,12 @@ typedef struct Access {
         int refusal; /* of the write */
 } Access;
 
-static int try_access(Link *l, Access *ret, STORAGED_ERR)
+static bool is_refusal(int code)
+{
+        return code == -EACCES || code == -EPERM || code == -EROFS;
+}
+
+static int try_with_libnfs(Link *l, Access *ret, STORAGED_ERR)
 {
         char path[48];
         const LinkArgs args = { .path = path };
@@ -127,7 +135,7 @@ static int try_access(Link *l, Access *ret, STORAGED_ERR)
                 return r == -EACCES || r == -EPERM || r == -ENOENT ? 0 : r;
         (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
         r = link_call(l, begin_mkdir, &args, NULL, NULL);
-        if (r == -EACCES || r == -EPERM || r == -EROFS) {
+        if (is_refusal(r)) {
                 *ret = (Access) { can_read(l) ? ACCESS_READ : ACCESS_MOUNT, r };
                 return 0;
         }
@@ -139,27 +147,90 @@ static int try_access(Link *l, Access *ret, STORAGED_ERR)
         return 0;
 }
 
-/* With root_squash, QEMU's user may get further than root. */
-static int try_write(Link *l, const FencingCall *f, STORAGED_ERR)
+static int try_with_libnfs_as(const Link *l, const struct passwd *user, Access *ret, STORAGED_ERR)
 {
         AUTO(link_deinit) Link second = LINK_INIT(l->server, l->export_path);
+
+        second.uid = user->pw_uid;
+        second.gid = user->pw_gid;
+        second.preferred = l->preferred ?: l->version;
+        return try_with_libnfs(&second, ret, err);
+}
+
+/* `mount`: a descriptor of the mount's root. */
+static int try_on_mount(const Link *l, int mount, Access *ret, STORAGED_ERR)
+{
+        struct statx x;
+        char path[48];
+        int r;
+
+        (void) snprintf(path, sizeof(path), "/.storaged-trial-%08x", arc4random());
+        r = mkdirat(mount, path + 1, 0700) < 0 ? -errno : 0;
+        if (is_refusal(r)) {
+                bool is_readable = statx(mount, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MODE, &x) == 0;
+
+                *ret = (Access) { is_readable ? ACCESS_READ : ACCESS_MOUNT, r };
+                return 0;
+        }
+        if (r < 0 || unlinkat(mount, path + 1, AT_REMOVEDIR) < 0)
+                return error_set(err, -errno, "can't create and remove %s%s: %s", l->export_path, path,
+                                 strerror(errno));
+        ret->level = ACCESS_WRITE;
+        return 0;
+}
+
+static int try_on_mount_as(const Link *l, int mount, const struct passwd *user, Access *ret, STORAGED_ERR)
+{
+        const gid_t gid = (gid_t) setfsgid(user->pw_gid);
+        const uid_t uid = (uid_t) setfsuid(user->pw_uid);
+        int r = try_on_mount(l, mount, ret, err);
+
+        (void) setfsuid(uid);
+        (void) setfsgid(gid);
+        return r;
+}
+
+/* Whether libnfs can't talk to the server, as far as its last attempt has shown. */
+static bool needs_mount(const Link *l)
+{
+        return l->server->needs_kernel || (!l->nfs && l->lacks_v4_0);
+}
+
+/* Tries as root, on a mount if libnfs can't. *ret_mount then gets its descriptor, unless the server refuses it. */
+static int try_as_root(Link *l, FileStore *fs, NfsMountFn mount, int *ret_mount, Access *ret, STORAGED_ERR)
+{
+        int r = l->server->needs_kernel ? 0 : try_with_libnfs(l, ret, err);
+
+        if (!needs_mount(l))
+                return r;
+        r = filestore_open_trial_mount(fs, mount, err);
+        if (r < 0)
+                return mount_get_refusal(err->text) < 0 ? 0 : r;
+        *ret_mount = r;
+        return try_on_mount(l, r, ret, err);
+}
+
+/* With root_squash, QEMU's user may get further than root. */
+int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall *f, STORAGED_ERR)
+{
+        AUTO(closep) int mounted = -EBADF;
         Access root = { 0 }, qemu = { 0 }, best;
-        int r = try_access(l, &root, err);
+        int r = try_as_root(l, fs, mount, &mounted, &root, err);
         const struct passwd *user =
                 r < 0 || root.level == ACCESS_WRITE ? NULL : filestore_find_guest_user(f->host->root);
 
         if (user && user->pw_uid != 0) {
-                second.uid = user->pw_uid;
-                second.gid = user->pw_gid;
-                second.preferred = l->preferred ?: l->version;
-                r = try_access(&second, &qemu, err);
+                if (mounted >= 0)
+                        r = try_on_mount_as(l, mounted, user, &qemu, err);
+                else if (!needs_mount(l))
+                        r = try_with_libnfs_as(l, user, &qemu, err);
         }
         if (r < 0)
                 return r;
         best = qemu.level > root.level ? qemu : root;
         if (best.level == ACCESS_WRITE)
                 return fencing_answer(f, false, TRIAL, "%s",
-                                      second.uid != 0 ? "accepted from QEMU's user" : "accepted");
+                                      root.level != ACCESS_WRITE ? "accepted from QEMU's user" : "accepted");
         if (best.level == ACCESS_READ)
                 return fencing_answer_readable(f, TRIAL, best.refusal);
         if (best.level == ACCESS_MOUNT)
@@ -174,8 +245,6 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
         char line[256] = "";
         int r;
 
-        if (str_eq(f->action, "fence-try"))
-                return try_write(l, f, err);
         r = find_hook(f, fs->storage, &hook, err);
         if (r < 0 || str_eq(f->action, "fence-probe"))
                 return r;

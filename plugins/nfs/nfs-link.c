@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The connection for the control tree. libnfs keeps a TCP connection and the export's root handle. Here we add timeouts
+ * The connection for probes. libnfs keeps a TCP connection and the export's root handle. Here we add timeouts
  * for connecting, for every request and for giving up (nfs-wait.c). A failed context is destroyed and never reused, and
  * libnfs's own endless reconnecting is off.
  *
@@ -15,7 +15,6 @@
 #include "nfs/nfs-link.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,13 +31,7 @@
 #include "nfs/nfs-wait.h"
 
 #define SLOW_FOR_MS 120000u
-
-struct LinkFile {
-        Link *link;
-        LinkFile *next;
-        struct nfsfh *fh; /* NULL: must be opened again */
-        char path[];
-};
+#define REPEAT_PAUSE_USEC 50000
 
 typedef struct Call {
         bool is_done;
@@ -47,36 +40,39 @@ typedef struct Call {
         void *out;
 } Call;
 
+/* Returns -EAGAIN for the server's "try later", which libnfs calls an I/O error. `data` is then the error's text. */
+static int get_status(int status, const void *data)
+{
+        if (status < 0 && data && (strstr(data, "NFS4ERR_DELAY") || strstr(data, "NFS3ERR_JUKEBOX")))
+                return -EAGAIN;
+        return status;
+}
+
+/* Pauses if the request should be sent again. A server asks for that while it recalls another node's delegation. */
+static bool pause_to_repeat(int status, uint64_t deadline_ms)
+{
+        if (status != -EAGAIN || wait_left_ms(deadline_ms) == 0)
+                return false;
+        (void) usleep(REPEAT_PAUSE_USEC);
+        return true;
+}
+
 static void on_reply(int status, struct nfs_context *nfs, void *data, void *userdata)
 {
         Call *c = userdata;
 
         if (c->is_done)
                 return;
-        c->status = status;
+        c->status = get_status(status, data);
         if (status >= 0 && c->take)
                 c->status = c->take(nfs, status, data, c->out);
         c->is_done = true;
-}
-
-static void ignore_reply(int status, struct nfs_context *nfs, void *data, void *userdata)
-{
-        (void) status;
-        (void) nfs;
-        (void) data;
-        (void) userdata;
 }
 
 void link_drop(Link *l)
 {
         if (!l->nfs)
                 return;
-        /* Returns the handles to libnfs; its pending requests are dropped with the context. */
-        for (LinkFile *f = l->files; f; f = f->next) {
-                if (f->fh)
-                        (void) nfs_close_async(l->nfs, f->fh, ignore_reply, NULL);
-                f->fh = NULL;
-        }
         nfs_destroy_context(l->nfs);
         l->nfs = NULL;
 }
@@ -302,9 +298,10 @@ int link_open(Link *l, STORAGED_ERR)
 /* Whether this is the server's answer, so a new connection wouldn't help. */
 static bool is_answer(int r)
 {
-        static const int answers[] = { 0,       -ENOENT,    -EACCES, -EPERM,  -ENOTDIR, -EISDIR, -EEXIST, -ENAMETOOLONG,
-                                       -ELOOP,  -ENOTEMPTY, -EROFS,  -ENOSPC, -EDQUOT,  -EFBIG,  -EXDEV,  -ENODEV,
-                                       -EMLINK, -EINVAL,    -ENOMEM, -ENOTSUP };
+        static const int answers[] = { 0,       -ENOENT,       -EACCES, -EPERM,     -ENOTDIR, -EISDIR,
+                                       -EEXIST, -ENAMETOOLONG, -ELOOP,  -ENOTEMPTY, -EROFS,   -ENOSPC,
+                                       -EDQUOT, -EFBIG,        -EXDEV,  -ENODEV,    -EMLINK,  -EINVAL,
+                                       -ENOMEM, -ENOTSUP,      -EAGAIN };
 
         for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++)
                 if (r == answers[i])
@@ -334,11 +331,14 @@ static int call_once(Link *l, LinkBegin begin, const LinkArgs *args, LinkTake ta
 
 int link_call(Link *l, LinkBegin begin, const LinkArgs *args, LinkTake take, void *out)
 {
+        const uint64_t deadline_ms = wait_now_ms() + WAIT_SILENCE_MS;
         bool was_connected = l->nfs != NULL;
         int r = call_once(l, begin, args, take, out);
 
         /* The server may have closed an idle connection: try again with a new one. */
         if (!is_answer(r) && r != -ETIMEDOUT && was_connected)
+                r = call_once(l, begin, args, take, out);
+        while (pause_to_repeat(r, deadline_ms))
                 r = call_once(l, begin, args, take, out);
         if (!is_answer(r) && r != -ETIMEDOUT && r != -ECONNREFUSED && r != -EHOSTUNREACH)
                 return -EIO;
@@ -347,7 +347,6 @@ int link_call(Link *l, LinkBegin begin, const LinkArgs *args, LinkTake take, voi
 
 /* --- many requests in parallel */
 
-#define SLOW_FOR_MS 120000u
 #define BATCH_MAX 128u /* maximum number of pending requests */
 
 typedef struct Batch {
@@ -368,7 +367,7 @@ static void on_batch_stat(int status, struct nfs_context *nfs, void *data, void 
         (void) nfs;
         if (c->batch->is_over)
                 return;
-        c->stat->status = status < 0 ? status : 0;
+        c->stat->status = status < 0 ? get_status(status, data) : 0;
         if (status >= 0)
                 memcpy(&c->stat->st, data, sizeof(c->stat->st));
         c->batch->is_done = --c->batch->n_left == 0;
@@ -390,7 +389,7 @@ static int batch_once(Link *l, LinkStat *stats, size_t n)
         if (r == 0)
                 r = wait_reply(nfs_get_rpc_context(l->nfs), &b.is_done, wait_now_ms() + WAIT_TOTAL_MS, NULL);
         for (size_t i = 0; r == 0 && i < n; i++)
-                if (!is_answer(stats[i].status))
+                if (!is_answer(stats[i].status) || stats[i].status == -EAGAIN)
                         r = stats[i].status;
         if (!is_answer(r)) {
                 b.is_over = true;
@@ -402,10 +401,13 @@ static int batch_once(Link *l, LinkStat *stats, size_t n)
 int link_stat_many(Link *l, LinkStat *stats, size_t n)
 {
         for (size_t i = 0; i < n; i += BATCH_MAX) {
+                const uint64_t deadline_ms = wait_now_ms() + WAIT_SILENCE_MS;
                 size_t k = n - i < BATCH_MAX ? n - i : BATCH_MAX;
                 int r = batch_once(l, stats + i, k);
 
                 if (!is_answer(r) && r != -ETIMEDOUT)
+                        r = batch_once(l, stats + i, k);
+                while (pause_to_repeat(r, deadline_ms))
                         r = batch_once(l, stats + i, k);
                 if (r < 0)
                         return is_answer(r) || r == -ETIMEDOUT || r == -ECONNREFUSED ? r : -EIO;
@@ -441,130 +443,4 @@ int link_check(Link *l, STORAGED_ERR)
                                        "NFS server '%s' (%s) denies access to the root of export '%s': %s",
                                        l->server->remote.name, l->addr, l->export_path, strerror(-r));
         return 0;
-}
-
-static int begin_open(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
-{
-        return nfs_open_async(nfs, args->path, args->flags, cb, userdata);
-}
-
-static int take_handle(struct nfs_context *nfs, int status, void *data, void *out)
-{
-        (void) nfs;
-        *(struct nfsfh **) out = data;
-        return status;
-}
-
-static int begin_pread(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
-{
-        return nfs_pread_async(nfs, args->fh, args->offset, args->n, cb, userdata);
-}
-
-typedef struct ReadBuffer {
-        void *data;
-        size_t size;
-} ReadBuffer;
-
-static int take_bytes(struct nfs_context *nfs, int status, void *data, void *out)
-{
-        ReadBuffer *b = out;
-
-        (void) nfs;
-        if ((size_t) status > b->size)
-                return -EIO;
-        memcpy(b->data, data, (size_t) status);
-        return status;
-}
-
-static int begin_close(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
-{
-        return nfs_close_async(nfs, args->fh, cb, userdata);
-}
-
-static int file_reopen(LinkFile *f)
-{
-        const LinkArgs args = { .path = f->path, .flags = O_RDONLY | O_NOFOLLOW };
-
-        return f->fh ? 0 : link_call(f->link, begin_open, &args, take_handle, &f->fh);
-}
-
-int link_file_open(Link *l, const char *path, LinkFile **ret)
-{
-        AUTO(freep) LinkFile *f = calloc(1, sizeof(*f) + strlen(path) + 1);
-        int r;
-
-        if (!f)
-                return -ENOMEM;
-        f->link = l;
-        memcpy(f->path, path, strlen(path) + 1);
-        r = file_reopen(f);
-        if (r < 0)
-                return r;
-        f->next = l->files;
-        l->files = f;
-        *ret = TAKE(f);
-        return 0;
-}
-
-/* A request on an open file. Tries twice, because a lost connection also loses the handle. */
-static int with_handle(LinkFile *f, LinkBegin begin, LinkArgs args, LinkTake take, void *out)
-{
-        int r = -EIO;
-
-        for (unsigned i = 0; i < 2; i++) {
-                r = file_reopen(f);
-                if (r < 0)
-                        return r;
-                args.fh = f->fh;
-                r = call_once(f->link, begin, &args, take, out);
-                if (r >= 0 || f->fh || r == -ETIMEDOUT)
-                        break;
-        }
-        return is_answer(r) || r == -ETIMEDOUT ? r : -EIO;
-}
-
-int link_file_pread(LinkFile *f, void *buf, size_t n, uint64_t offset)
-{
-        ReadBuffer b = { .data = buf, .size = n };
-
-        return with_handle(f, begin_pread, (LinkArgs) { .offset = offset, .n = n }, take_bytes, &b);
-}
-
-static int begin_fstat(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
-{
-        return nfs_fstat64_async(nfs, args->fh, cb, userdata);
-}
-
-static int take_stat(struct nfs_context *nfs, int status, void *data, void *out)
-{
-        (void) nfs;
-        memcpy(out, data, sizeof(struct nfs_stat_64));
-        return status;
-}
-
-int link_file_stat(LinkFile *f, struct nfs_stat_64 *ret)
-{
-        int r = with_handle(f, begin_fstat, (LinkArgs) { 0 }, take_stat, ret);
-
-        return r < 0 ? r : 0;
-}
-
-void link_file_close(LinkFile *f)
-{
-        Link *l;
-
-        if (!f)
-                return;
-        l = f->link;
-        for (LinkFile **p = &l->files; *p; p = &(*p)->next)
-                if (*p == f) {
-                        *p = f->next;
-                        break;
-                }
-        if (f->fh && l->nfs) {
-                const LinkArgs args = { .fh = f->fh };
-
-                (void) call_once(l, begin_close, &args, NULL, NULL);
-        }
-        free(f);
 }

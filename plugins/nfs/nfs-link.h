@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The connection to an export with libnfs, for the control tree. It is made when it is first needed. After an error it
+ * The connection to an export with libnfs, which needs no mount. It is made when it is first needed. After an error it
  * is closed, and the next call makes a new one, so that a server that has recovered is used again.
  */
 #include <stdint.h>
@@ -10,8 +10,6 @@
 
 #include "common-tree/tree.h"
 #include "nfs/nfs-server.h"
-
-typedef struct LinkFile LinkFile;
 
 typedef struct Link {
         Server *server;          /* borrowed */
@@ -23,7 +21,6 @@ typedef struct Link {
         bool lacks_v4_0;         /* the server has refused that, the only minor version of libnfs */
         uint64_t slow_until_ms;  /* set when the time for connecting has run out while the server still answered */
         char addr[INET6_ADDRSTRLEN];
-        LinkFile *files; /* open files; with a new connection they are opened again */
 } Link;
 
 #define LINK_INIT(s, e)                           \
@@ -52,9 +49,7 @@ int link_check(Link *l, STORAGED_ERR);
  */
 typedef struct LinkArgs {
         const char *path;
-        int flags;
-        struct nfsfh *fh;
-        uint64_t offset, n;
+        void *request; /* for a `begin` that needs more than the path */
 } LinkArgs;
 
 typedef int (*LinkBegin)(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata);
@@ -71,17 +66,12 @@ typedef struct LinkStat {
 
 int link_stat_many(Link *l, LinkStat *stats, size_t n);
 
-/* Opens a file for reading. `path` begins with a slash. -ELOOP if its last component is a link. */
-int link_file_open(Link *l, const char *path, LinkFile **ret);
-/* Reads at most `n` bytes; 0 at the end of the file; -errno. */
-int link_file_pread(LinkFile *f, void *buf, size_t n, uint64_t offset);
-int link_file_stat(LinkFile *f, struct nfs_stat_64 *ret);
-void link_file_close(LinkFile *f);
+/* --- nfs-read.c */
 
-/* --- nfs-tree.c: the export as a Tree, which reads with libnfs and makes changes on the mount */
+/* Reads at most `n` bytes, and leaves no state on the server. `path` begins with a slash. 0 at the end; -errno. */
+int link_read(Link *l, const char *path, void *buf, uint32_t n, uint64_t offset);
 
-/* Returns the tree of the mount (borrowed), or -errno: -ENOTCONN if the export is not mounted. */
-typedef int (*NfsMountTreeFn)(void *userdata, Tree **ret);
+/* --- nfs-tree.c: an export that is not mounted, as a Tree that has only the operations for reading */
 
-/* `link` is borrowed and must outlive the tree. If `mount_tree` is NULL, every change fails with -EROFS. */
-int nfs_tree_new(Link *link, NfsMountTreeFn mount_tree, void *userdata, Tree **ret);
+/* `link` is borrowed and must outlive the tree. */
+int nfs_tree_new(Link *link, Tree **ret);

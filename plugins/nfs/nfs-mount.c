@@ -188,6 +188,14 @@ typedef struct NfsPlan {
         const char *options;
 } NfsPlan;
 
+/* mount.nfs has one exit status for all failures. */
+int mount_get_refusal(const char *text)
+{
+        if (strstr(text, "access denied by server") || strstr(text, "reason given by server: Permission denied"))
+                return -EACCES;
+        return strstr(text, "reason given by server: No such file") ? -ENOENT : 0;
+}
+
 static int mount_nfs(const MountPlan *plan, const char *path, STORAGED_ERR)
 {
         AUTO(freep) char *all = mount_options(((const NfsPlan *) plan)->options);

@@ -28,5 +28,7 @@ bool options_find_missing(const char *wanted, const char *mounted, char *ret, si
  * for it, which mount(2) loads automatically. Else -EOPNOTSUPP.
  */
 int mount_check_client(const char *filesystems, const char *modules_dir, uint32_t version, STORAGED_ERR);
+/* -EACCES or -ENOENT if this error of mount.nfs says that the server has refused the export, else 0. Pure. */
+int mount_get_refusal(const char *text);
 /* Like mount_make(), but uses mount.nfs. */
 int nfs_mount_make(const char *path, const char *source, const char *options, bool may_create, STORAGED_ERR);

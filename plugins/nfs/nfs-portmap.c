@@ -68,9 +68,9 @@ static void on_portmap_connected(struct rpc_context *rpc, int status, void *data
 
         (void) data;
         if (status == RPC_STATUS_SUCCESS)
-                r = q->is_v6
-                            ? rpc_pmap3_getaddr_async(rpc, &map, on_port, q)
-                            : rpc_pmap2_getport_async(rpc, (int) q->program, (int) q->version, IPPROTO_TCP, on_port, q);
+                r = q->is_v6 ? RPC_SEND(rpc_pmap3_getaddr, rpc, &map, on_port, q)
+                             : RPC_SEND(rpc_pmap2_getport, rpc, (int) q->program, (int) q->version, IPPROTO_TCP,
+                                        on_port, q);
         if (r != 0) {
                 q->is_done = true;
                 q->status = -ECONNRESET;

@@ -10,7 +10,7 @@ typedef struct Server {
         Remote remote;
         uint32_t version;    /* 3 or 4, from `options`; 0: not set */
         bool needs_kernel;   /* for Kerberos or TLS; our own connections have only sec=sys */
-        bool is_rdma;        /* the mount uses RDMA; the control tree always uses TCP */
+        bool is_rdma;        /* the mount uses RDMA; libnfs always uses TCP */
         uint16_t port;       /* port=, if it is for TCP; 0: not set */
         uint16_t mount_port; /* mountport=; 0: not set */
 } Server;

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The export as a Tree. Read operations (list, stat, read, space) use libnfs: they have timeouts, use no cache, and
- * need no mount. Changes use the kernel's mount, so that there is only one writer on each node and the kernel's caches
- * are correct. libnfs 4.0.0 couldn't write over NFSv4 anyway.
+ * An export that is not mounted, as a Tree: libnfs lists it and reads from it, with timeouts. The tree has no operation
+ * that changes a file, because nfs_reach() refuses changes without the mount.
  *
  * Links are never followed: libnfs would resolve them on the client, so each path is checked for links first
  * (common-tree/tree-remote.h).
@@ -25,8 +24,6 @@
 typedef struct NfsTree {
         Tree tree;
         Link *link;
-        NfsMountTreeFn mount_tree;
-        void *userdata;
         RemoteWay way;
 } NfsTree;
 
@@ -64,8 +61,6 @@ static int lstat_absolute(void *userdata, const char *abs, TreeAttr *ret)
 
         return link_call(t->link, begin_lstat, &args, take_attr, ret);
 }
-
-/* --- reading */
 
 static int begin_opendir(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
 {
@@ -179,48 +174,34 @@ static int check_regular(uint32_t type)
         return type == TREE_FILE ? 0 : type == TREE_LINK ? -ELOOP : type == TREE_DIR ? -EISDIR : -EINVAL;
 }
 
+/* An open file is only its path. */
 static int nfs_tree_open(Tree *tree, const char *path, TreeFile **ret)
 {
         NfsTree *t = (NfsTree *) tree;
         char abs[TREE_PATH_MAX];
-        struct nfs_stat_64 st;
-        LinkFile *f = NULL;
         TreeAttr attr;
         int r;
 
         r = remote_way(&t->way, path, false, abs);
         if (r < 0)
                 return r;
-        /* With NFSv4, check the type first: libnfs leaks memory if it opens anything but a file. */
-        if (t->link->version != 3) {
-                r = lstat_absolute(t, abs, &attr);
-                if (r == 0)
-                        r = check_regular(attr.type);
-                if (r == 0)
-                        r = link_file_open(t->link, abs, &f);
-        } else {
-                r = link_file_open(t->link, abs, &f); /* -ELOOP for a link */
-                if (r == 0)
-                        r = link_file_stat(f, &st);
-                if (r == 0)
-                        r = check_regular(remote_type(st.nfs_mode));
-        }
-        if (r < 0) {
-                link_file_close(f);
+        r = lstat_absolute(t, abs, &attr);
+        if (r == 0)
+                r = check_regular(attr.type);
+        if (r < 0)
                 return r;
-        }
-        *ret = (TreeFile *) f;
-        return 0;
+        *ret = (TreeFile *) strdup(abs);
+        return *ret ? 0 : -ENOMEM;
 }
 
 static ssize_t nfs_tree_pread(Tree *tree, TreeFile *file, void *buf, size_t n, uint64_t offset)
 {
         size_t done = 0;
 
-        (void) tree;
         while (done < n) {
                 size_t k = n - done > 65536 ? 65536 : n - done;
-                int r = link_file_pread((LinkFile *) file, (char *) buf + done, k, offset + done);
+                int r = link_read(((NfsTree *) tree)->link, (const char *) file, (char *) buf + done, (uint32_t) k,
+                                  offset + done);
 
                 if (r < 0)
                         return r;
@@ -234,7 +215,7 @@ static ssize_t nfs_tree_pread(Tree *tree, TreeFile *file, void *buf, size_t n, u
 static void nfs_tree_close(Tree *tree, TreeFile *file)
 {
         (void) tree;
-        link_file_close((LinkFile *) file);
+        free(file);
 }
 
 static int begin_statvfs(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
@@ -270,99 +251,6 @@ static int nfs_tree_space(Tree *tree, TreeSpace *ret)
         return 0;
 }
 
-/* --- changes, on the mount */
-
-static int mount_of(Tree *tree, Tree **ret)
-{
-        NfsTree *t = (NfsTree *) tree;
-
-        return t->mount_tree ? t->mount_tree(t->userdata, ret) : -EROFS;
-}
-
-static int nfs_tree_create(Tree *tree, const char *path, uint64_t bytes, uint32_t mode)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->create(m, path, bytes, mode);
-}
-
-static int nfs_tree_truncate(Tree *tree, const char *path, uint64_t bytes)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->truncate(m, path, bytes);
-}
-
-static int nfs_tree_write(Tree *tree, const char *path, const void *data, size_t n, uint32_t mode)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->write(m, path, data, n, mode);
-}
-
-static int nfs_tree_link(Tree *tree, const char *from, const char *to)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->link(m, from, to);
-}
-
-static int nfs_tree_rename(Tree *tree, const char *from, const char *to, unsigned flags)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        remote_way_forget(&((NfsTree *) tree)->way);
-        return r < 0 ? r : m->ops->rename(m, from, to, flags);
-}
-
-static int nfs_tree_unlink(Tree *tree, const char *path)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->unlink(m, path);
-}
-
-static int nfs_tree_mkdir(Tree *tree, const char *path, uint32_t mode)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->mkdir(m, path, mode);
-}
-
-static int nfs_tree_rmdir(Tree *tree, const char *path)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        remote_way_forget(&((NfsTree *) tree)->way);
-        return r < 0 ? r : m->ops->rmdir(m, path);
-}
-
-static int nfs_tree_chmod(Tree *tree, const char *path, uint32_t mode)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        return r < 0 ? r : m->ops->chmod(m, path, mode);
-}
-
-static int nfs_tree_allocate(Tree *tree, const char *path, uint64_t offset, uint64_t bytes)
-{
-        Tree *m = NULL;
-        int r = mount_of(tree, &m);
-
-        if (r < 0)
-                return r;
-        return m->ops->allocate ? m->ops->allocate(m, path, offset, bytes) : -EOPNOTSUPP;
-}
-
 static void nfs_tree_free(Tree *tree)
 {
         free(tree);
@@ -375,20 +263,10 @@ static const TreeOps nfs_tree_ops = {
         .open = nfs_tree_open,
         .pread = nfs_tree_pread,
         .close = nfs_tree_close,
-        .create = nfs_tree_create,
-        .truncate = nfs_tree_truncate,
-        .write = nfs_tree_write,
-        .link = nfs_tree_link,
-        .rename = nfs_tree_rename,
-        .unlink = nfs_tree_unlink,
-        .mkdir = nfs_tree_mkdir,
-        .rmdir = nfs_tree_rmdir,
-        .chmod = nfs_tree_chmod,
         .space = nfs_tree_space,
-        .allocate = nfs_tree_allocate,
 };
 
-int nfs_tree_new(Link *link, NfsMountTreeFn mount_tree, void *userdata, Tree **ret)
+int nfs_tree_new(Link *link, Tree **ret)
 {
         NfsTree *t = calloc(1, sizeof(*t));
 
@@ -396,8 +274,6 @@ int nfs_tree_new(Link *link, NfsMountTreeFn mount_tree, void *userdata, Tree **r
                 return -ENOMEM;
         t->tree.ops = &nfs_tree_ops;
         t->link = link;
-        t->mount_tree = mount_tree;
-        t->userdata = userdata;
         t->way = (RemoteWay) { .lstat = lstat_absolute, .userdata = t };
         *ret = &t->tree;
         return 0;

@@ -9,6 +9,13 @@
 
 #include "common-file/remote.h"
 
+/* libnfs 6 has renamed its raw calls, which now return the request instead of 0. */
+#ifdef LIBNFS_API_V2
+#define RPC_SEND(call, ...) (call##_task(__VA_ARGS__) ? 0 : -1)
+#else
+#define RPC_SEND(call, ...) call##_async(__VA_ARGS__)
+#endif
+
 /* Limit for a call that makes steady progress (a huge directory). */
 #define WAIT_TOTAL_MS 60000u
 

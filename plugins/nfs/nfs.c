@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Storage type nfs: an export of an NFS server that all nodes mount. plugins/common has the operations of file
- * storages; this plugin adds access to the files, in two ways:
+ * Storage type nfs: an export of an NFS server that all nodes mount. plugins/common-file has the operations of file
+ * storages, and all of them work on the kernel's mount. Before that, libnfs asks the server whether it answers, so a
+ * dead server costs a few seconds but hangs no process. libnfs also scans, and lists an export that is not mounted.
  *
- *   control   libnfs: calls to the server itself, with timeouts. For status, capacity, listings, reading notes and
- *             scan. Needs no mount, so a dead server costs a few seconds but never hangs a process.
- *   data      the kernel's mount. For guests, qemu-img and all changes. Only accessed after the server has answered.
- *
- * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, with the mount for both.
+ * libnfs can't talk to a server that has only NFS 4.1 and later. Such a storage is a NetStore, which probes the mount.
  * So is one with Kerberos or TLS; and, while that lasts, one whose server is too slow for our timeouts or is reached
  * only by the existing mount.
  *
@@ -29,6 +26,7 @@
 #include "common-file/store-mount.h"
 #include "nfs/nfs-fencing.h"
 #include "nfs/nfs-link.h"
+#include "nfs/nfs-locks.h"
 #include "nfs/nfs-mount.h"
 #include "nfs/nfs-server.h"
 #include "nfs/nfs-wait.h"
@@ -49,12 +47,16 @@ typedef struct Nfs {
         MountProbe *probe;
         uint64_t reconnect_ms; /* until then only the mount is used, because of `link_error` */
         struct storaged_error link_error;
-        bool is_nested, was_nested; /* the directory of the disks is an export of its own */
+        bool is_nested, was_nested;        /* the directory of the disks is an export of its own */
+        uint64_t locks_due_ms;             /* when the lock service is checked again */
+        struct storaged_error locks_error; /* of the last check */
 } Nfs;
 
 enum { NFS_E_MOUNT_ONLY = 1 };
 
 #define RECONNECT_MS 10000u
+#define LOCKS_PERIOD_MS 10000u
+#define LOCKS_WAIT_MS 400u /* a status has little time left */
 #define STALE_TEXT                                                                                                   \
         "the mount on '%.100s' is stale, because the export was replaced or restored: stop the guests and programs " \
         "that use it on this node, and storaged mounts it again"
@@ -124,27 +126,66 @@ static void tell_not_mounted(const Nfs *n, char *ret, size_t size)
                 (void) snprintf(ret, size, "not mounted on '%s': activate the storage", n->fs.path);
 }
 
-static int open_mount(Nfs *n, STORAGED_ERR)
+/* As mount_check(). The server has just answered our own connection. */
+static int check_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
 {
+        int r = mount_check(&n->probe, n->fs.path, filestore_get_disk_dir(&n->fs), &n->is_nested);
+
+        n->was_nested |= n->is_nested;
+        if (r != -ETIMEDOUT)
+                return r;
+        return error_set(err, r,
+                         "storage '%s': NFS server '%s' answers at %s, but its mount from %s has been silent for %d s: "
+                         "if the address has changed, stop the guests and run `umount -l %s`",
+                         n->fs.storage, n->server.remote.name, n->link.addr, m->addr, MOUNT_SILENCE_S, n->fs.path);
+}
+
+/* The mount may be stale, or still wait at an address that the server has given up. */
+static bool mount_answers(Nfs *n, const MountInfo *m)
+{
+        return check_mount(n, m, NULL) == 0 && !n->probe;
+}
+
+static void close_libnfs_tree(Nfs *n)
+{
+        if (n->fs.control != n->fs.data)
+                n->fs.control = tree_free(n->fs.control);
+}
+
+/* Makes libnfs the control tree, and leaves no data tree. */
+static int open_libnfs_tree(Nfs *n, STORAGED_ERR)
+{
+        filestore_release_mount(&n->fs);
+        if (!n->fs.control && nfs_tree_new(&n->link, &n->fs.control) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+/* Makes the mount both trees. A query uses libnfs if no mount answers. The server has just answered. */
+static int open_trees(Nfs *n, unsigned planes, STORAGED_ERR)
+{
+        const bool needs_mount = planes & (FILESTORE_DATA | FILESTORE_CHANGE);
         AUTO(mount_info_deinit) MountInfo m = { 0 };
         char why[512];
-        int r;
+        int r = find_mount(n, needs_mount, &m, needs_mount ? err : NULL);
 
-        r = find_mount(n, true, &m, err);
+        if (!needs_mount && (r <= 0 || !mount_answers(n, &m)))
+                return open_libnfs_tree(n, err);
         if (r < 0)
                 return r;
         if (r == 0) {
-                filestore_release_mount(&n->fs);
                 tell_not_mounted(n, why, sizeof(why));
                 return error_set(err, -ENOTCONN, "storage '%s': %s", n->fs.storage, why);
         }
-        return filestore_take_mount(&n->fs, m.id, err);
+        close_libnfs_tree(n);
+        r = filestore_take_mount(&n->fs, m.id, err);
+        n->fs.control = n->fs.data;
+        return r;
 }
 
 static int use_mount_only(Nfs *n)
 {
-        if (n->fs.control != n->fs.data)
-                n->fs.control = tree_free(n->fs.control);
+        close_libnfs_tree(n);
         return NFS_E_MOUNT_ONLY;
 }
 
@@ -179,42 +220,38 @@ static int check_server(Nfs *n, STORAGED_ERR)
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
-static int mount_tree(void *userdata, Tree **ret)
+static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
 {
-        Nfs *n = userdata;
-        int r = n->fs.data ? 0 : open_mount(n, NULL);
+        Nfs *n = (Nfs *) fs;
+        int r = check_server(n, err);
 
         if (r < 0)
                 return r;
-        *ret = n->fs.data;
-        return 0;
+        r = r == NFS_E_MOUNT_ONLY ? netstore_reach(fs, planes, err) : open_trees(n, planes, err);
+        if (r >= 0 && fs->data) /* on a slow server, the additional requests would make starts time out */
+                tree_local_set_uncached(fs->data, !is_slow(n));
+        return r;
 }
 
-/* Returns as check_server(). */
-static int reach_directly(Nfs *n, unsigned planes, STORAGED_ERR)
+/* Only the server's own answer counts here. nfs_health() also reports a service that is silent. */
+static int nfs_check_locks(FileStore *fs, STORAGED_ERR)
 {
-        FileStore *fs = &n->fs;
-        int r = check_server(n, err);
+        AUTO(mount_info_deinit) MountInfo m = { 0 };
+        Nfs *n = (Nfs *) fs;
 
-        if (r != 0)
-                return r;
-        if (!fs->control || fs->control == fs->data) {
-                r = nfs_tree_new(&n->link, mount_tree, n, &fs->control);
-                if (r < 0)
-                        return error_set(err, r, "out of memory");
+        if (wait_now_ms() >= n->locks_due_ms || n->locks_error.code == -ENOLCK) {
+                n->locks_error = (struct storaged_error) STORAGED_ERROR_INIT;
+                n->locks_due_ms = wait_now_ms() + LOCKS_PERIOD_MS;
+                if (filestore_get_disk_dir(fs) && mount_find(MOUNT_TABLE, fs->path, &m, NULL) == 1 &&
+                    locks_need_service(&m))
+                        (void) locks_check_service(&n->server, wait_now_ms() + LOCKS_WAIT_MS, &n->locks_error);
         }
-        /* The control tree changes files through the mount, so check that first. */
-        return planes & (FILESTORE_DATA | FILESTORE_CHANGE) ? open_mount(n, err) : 0;
+        if (n->locks_error.code != -ENOLCK)
+                return 0;
+        return error_set(err, -ENOLCK, "storage '%s': %s", fs->storage, n->locks_error.text);
 }
 
-static int nfs_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
-{
-        int r = reach_directly((Nfs *) fs, planes, err);
-
-        return r == NFS_E_MOUNT_ONLY ? netstore_reach(fs, planes, err) : r;
-}
-
-/* Reports options that have no effect yet, because they were changed after mounting. */
+/* Reports a lock service that can't work, and options that were changed after mounting. */
 static int nfs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
         Nfs *n = (Nfs *) fs;
@@ -222,8 +259,11 @@ static int nfs_health(FileStore *fs, storaged_finding_fn fn, void *userdata, STO
         char missing[64], summary[TREE_PATH_MAX + 256];
         int r = find_mount(n, true, &m, err);
 
-        if (r <= 0 || !options_find_missing(n->options, m.options, missing, sizeof(missing)))
-                return r < 0 ? r : 0;
+        if (r <= 0)
+                return r;
+        r = filestore_get_disk_dir(fs) && locks_need_service(&m) ? locks_report(&n->server, fn, userdata) : 0;
+        if (r != 0 || !options_find_missing(n->options, m.options, missing, sizeof(missing)))
+                return r;
         (void) snprintf(summary, sizeof(summary),
                         "'%s' is mounted without the configured option '%s': either it was mounted before the option "
                         "was set, or it shares the options of another mount of the same server",
@@ -267,6 +307,7 @@ static const NetStoreKind nfs_kind = {
                            "to the anonymous user",
         .files.reach = nfs_reach,
         .files.health = nfs_health,
+        .files.check_locks = nfs_check_locks,
         .identity = "nfs-export",
         .ping = ping_server,
         .is_ours = is_our_mount,
@@ -346,9 +387,8 @@ static int nfs_start(const struct storaged_host *host, const struct storaged_con
 
 /* --- the storage */
 
-static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
+static int mount_with_options(Nfs *n, const char *path, const char *options, STORAGED_ERR)
 {
-        Nfs *n = (Nfs *) fs;
         struct storaged_error why = STORAGED_ERROR_INIT;
         char modules[128];
         int r;
@@ -360,22 +400,28 @@ static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
         r = n->fs.host->fault(n->fs.host->handle, "nfs.activate.before-mount");
         if (r < 0)
                 return error_set(err, r, "storage '%s': %s", n->fs.storage, strerror(-r));
-        r = nfs_mount_make(path, n->net.source, n->options, n->fs.is_creating_base, &why);
+        r = nfs_mount_make(path, n->net.source, options, n->fs.is_creating_base, &why);
+        if (r < 0 && mount_get_refusal(why.text) < 0)
+                r = mount_get_refusal(why.text);
         return r < 0 ? error_set_param(err, r, why.param, "storage '%s': %s", n->fs.storage, why.text) : 0;
 }
 
-/* As mount_check(). The server has just answered our own connection. */
-static int check_mount(Nfs *n, const MountInfo *m, STORAGED_ERR)
+static int mount_export(FileStore *fs, const char *path, STORAGED_ERR)
 {
-        int r = mount_check(&n->probe, n->fs.path, filestore_get_disk_dir(&n->fs), &n->is_nested);
+        Nfs *n = (Nfs *) fs;
 
-        n->was_nested |= n->is_nested;
-        if (r != -ETIMEDOUT)
-                return r;
-        return error_set(err, r,
-                         "storage '%s': NFS server '%s' answers at %s, but its mount from %s has been silent for %d s: "
-                         "if the address has changed, stop the guests and run `umount -l %s`",
-                         n->fs.storage, n->server.remote.name, n->link.addr, m->addr, MOUNT_SILENCE_S, n->fs.path);
+        return mount_with_options(n, path, n->options, err);
+}
+
+/* Mounts for a trial write, which only the server may refuse: not the option `ro`, and not a cached answer. */
+static int mount_writable(FileStore *fs, const char *path, STORAGED_ERR)
+{
+        AUTO(freep) char *options = NULL;
+        Nfs *n = (Nfs *) fs;
+
+        if (str_printf(&options, "%s%srw,nosharecache", n->options, n->options[0] ? "," : "") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return mount_with_options(n, path, options, err);
 }
 
 /* As find_mount(), but unmounts a stale one. Not lazily: a guest that still runs on it would go unnoticed. */
@@ -520,7 +566,9 @@ static int ask_status(Nfs *n, struct storaged_status *ret, STORAGED_ERR)
         TreeSpace space = { 0 };
         int r;
 
-        r = reach_directly(n, FILESTORE_CONTROL, err);
+        r = check_server(n, err);
+        if (r == 0)
+                r = open_libnfs_tree(n, err);
         if (r != 0)
                 return r;
         r = n->fs.control->ops->space(n->fs.control, &space);
@@ -550,18 +598,21 @@ static int nfs_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 
         if (r == -ETIMEDOUT)
                 netstore_measure(&n->net);
-        if (r != NFS_E_MOUNT_ONLY)
+        if (r == NFS_E_MOUNT_ONLY)
+                r = netstore_status(n, ret, err);
+        if (r < 0 || !ret->is_active || ret->reason[0])
                 return r;
-        r = netstore_status(n, ret, err);
-        if (r >= 0 && !ret->reason[0] && wait_now_ms() < n->reconnect_ms)
+        if (wait_now_ms() < n->reconnect_ms)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "only the existing mount works: %.220s",
                                 n->link_error.text);
+        else if (nfs_check_locks(&n->fs, NULL) < 0)
+                (void) snprintf(ret->reason, sizeof(ret->reason), LOCKS_CODE ": %.230s", n->locks_error.text);
         return r;
 }
 
 /*
  * Uses the file number of the export's root. Two servers with the same name differ by that or by the mark. Marks are
- * read with libnfs, so the node needn't have mounted the export.
+ * looked up with libnfs, so the node needn't have mounted the export.
  */
 static int nfs_identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
                         STORAGED_ERR)
@@ -572,10 +623,13 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
         char root[] = "/";
         LinkStat st = { .path = root };
         Nfs *n = self;
-        int r = reach_directly(n, FILESTORE_CONTROL | (is_change ? FILESTORE_DATA : 0), err);
+        int r = check_server(n, err);
 
         if (r != 0)
                 return r < 0 ? r : netstore_identify(n, spec, ret, err);
+        r = is_change ? open_trees(n, FILESTORE_CHANGE, err) : open_libnfs_tree(n, err);
+        if (r < 0)
+                return r;
         r = link_stat_many(&n->link, &st, 1);
         if (r >= 0)
                 r = st.status;
@@ -583,6 +637,7 @@ static int nfs_identify(void *self, const struct storaged_identify_spec *spec, s
                 return error_set(err, r, "storage '%s': can't read the root of export '%s' on NFS server '%s': %s",
                                  n->fs.storage, n->export_path, n->server.remote.name, strerror(-r));
         r = filestore_mark(&n->fs, spec, &id.mark, &why);
+        filestore_release_mount(&n->fs);
         if (r < 0 && r != -EROFS) /* a read-only export takes no mark, and is known by its id alone */
                 return error_set_param(err, r, why.param, "%s", why.text);
         (void) snprintf(id.id, sizeof(id.id), "%.200s fileid %llu", n->export_path, (unsigned long long) st.st.nfs_ino);
@@ -613,16 +668,16 @@ static int nfs_try_storage(void *self, const struct storaged_identify_spec *spec
 static int nfs_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
                    storaged_json_fn fn, void *userdata, STORAGED_ERR)
 {
+        const FencingCall call = { host, action, args, fn, userdata };
         Nfs *n = self;
 
         if (strcmp(action, "fence-probe") == 0 && n->server.needs_kernel)
                 return error_set(err, -EOPNOTSUPP,
                                  "storage '%s' can't prove a fence with Kerberos or TLS: use power fencing",
                                  n->fs.storage);
-        if (strcmp(action, "fence-probe") == 0 && check_server(n, NULL) == NFS_E_MOUNT_ONLY && n->is_mount_only)
-                return error_set(err, -EOPNOTSUPP, "storage '%s' can't prove a fence: enable NFS 4.0 on its server",
-                                 n->fs.storage);
-        return nfs_fencing_act(&n->link, &n->fs, &(FencingCall) { host, action, args, fn, userdata }, err);
+        if (strcmp(action, "fence-try") == 0)
+                return nfs_fencing_try(&n->link, &n->fs, mount_writable, &call, err);
+        return nfs_fencing_act(&n->link, &n->fs, &call, err);
 }
 
 /* --- scan */
@@ -661,7 +716,7 @@ static int scan_v4_root(Server *s, ScanRows *rows, STORAGED_ERR)
         r = link_open(&link, err);
         if (r < 0)
                 return r;
-        r = nfs_tree_new(&link, NULL, NULL, &tree);
+        r = nfs_tree_new(&link, &tree);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = tree->ops->list(tree, "", 0, give_directory, rows);

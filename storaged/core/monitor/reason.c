@@ -8,8 +8,9 @@
 /* With these, I/O stops or data is damaged. */
 static bool is_error(const char *code)
 {
-        static const char *const codes[] = { "OSD_FULL",     "POOL_FULL",  "PG_AVAILABILITY", "PG_DAMAGED",
-                                             "MDS_ALL_DOWN", "MDS_DAMAGE", "READ_ONLY",       "LUN_WRITE_PROTECTED" };
+        static const char *const codes[] = { "OSD_FULL",   "POOL_FULL",           "PG_AVAILABILITY",
+                                             "PG_DAMAGED", "MDS_ALL_DOWN",        "MDS_DAMAGE",
+                                             "READ_ONLY",  "LUN_WRITE_PROTECTED", "NO_LOCK_SERVICE" };
 
         for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
                 if (str_eq(code, codes[i]))
@@ -19,7 +20,8 @@ static bool is_error(const char *code)
 
 bool reason_locks_guests_out(const char *code)
 {
-        return str_eq(code, "READ_ONLY") || str_eq(code, "QEMU_USER_DENIED") || str_eq(code, "SMB_OPTION_MISSING");
+        return str_eq(code, "READ_ONLY") || str_eq(code, "QEMU_USER_DENIED") || str_eq(code, "SMB_OPTION_MISSING") ||
+               str_eq(code, "NO_LOCK_SERVICE");
 }
 
 static const char *find_remedy(const char *code)
@@ -27,6 +29,7 @@ static const char *find_remedy(const char *code)
         static const char *const remedies[][2] = {
                 { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
                 { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
+                { "NO_LOCK_SERVICE", "start lockd and rpc.statd on the server and open their ports, or use NFSv4" },
                 { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
                 { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
                                "damaged, or this node fenced" },

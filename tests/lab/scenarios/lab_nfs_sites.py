@@ -110,8 +110,11 @@ class Sites(LabCase):
         self.must(2, "ip addr add 10.77.3.99/24 dev vec3")
         self.must(1, "echo 10.77.3.99 filer >> /etc/hosts")
         self.add("moved", "filer")
+        self.wait_status("moved", '"active":1')
+        self.must(1, "pvesm health moved")  # it queues behind the first inspection, which would wait on the mount
         self.must(1, "sed -i s/10.77.3.99/10.77.2.2/ /etc/hosts")
         self.must(2, "ip addr del 10.77.3.99/24 dev vec3")
+        self.assertNotIn("written off", self.on(1, "pvesm list moved 2>&1", timeout=120)[1])
         self.wait_status("moved", "its mount from 10.77.3.99 has been silent")
         self.must(1, "umount -l /mnt/pve/moved")
         self.wait_status("moved", '"active":1')

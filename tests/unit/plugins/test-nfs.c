@@ -6,8 +6,10 @@
 
 #include "nfs/nfs-exports.c"
 #include "nfs/nfs-link.c"
+#include "nfs/nfs-locks.c"
 #include "nfs/nfs-mount.c"
 #include "nfs/nfs-portmap.c"
+#include "nfs/nfs-read.c"
 #include "nfs/nfs-server.c"
 #include "nfs/nfs-tree.c"
 #include "nfs/nfs-wait.c"
@@ -667,7 +669,7 @@ static void with_tree(void (*check)(Tree *t, Link *l))
                 Tree *t = NULL;
 
                 init_server(&s, "127.0.0.1", versions[i], false);
-                assert_int_equal(nfs_tree_new(&l, NULL, NULL, &t), 0);
+                assert_int_equal(nfs_tree_new(&l, &t), 0);
                 check(t, &l);
                 tree_free(t);
                 link_deinit(&l);
@@ -859,56 +861,43 @@ static void tree_lists_thousands(void **state)
         with_tree(check_many);
 }
 
-static void check_read_only(Tree *t, Link *l)
+static int begin_delayed(struct nfs_context *nfs, const LinkArgs *args, nfs_cb cb, void *userdata)
 {
-        (void) l;
-        assert_int_equal(t->ops->create(t, "new", 0, 0640), -EROFS);
-        assert_int_equal(t->ops->mkdir(t, "new", 0755), -EROFS);
-        assert_int_equal(t->ops->unlink(t, "data"), -EROFS);
-}
+        char text[] = "NFS4: GETATTR (path /) failed with NFS4ERR_DELAY(-5)";
+        int *n_delays = args->request;
 
-static void tree_without_a_mount_changes_nothing(void **state)
-{
-        (void) state;
-        with_tree(check_read_only);
-}
-
-static int give_local(void *userdata, Tree **ret)
-{
-        *ret = userdata;
+        if ((*n_delays)-- == 0)
+                return begin_stat(nfs, args, cb, userdata);
+        cb(-EIO, nfs, text, userdata);
         return 0;
 }
 
-static void changes_go_to_the_tree_of_the_mount(void **state)
+static void check_delay(Tree *t, Link *l)
+{
+        int n_delays = 3;
+
+        (void) t;
+        assert_int_equal(link_call(l, begin_delayed, &(LinkArgs) { "/", &n_delays }, NULL, NULL), 0);
+}
+
+static void a_delayed_request_is_repeated(void **state)
+{
+        (void) state;
+        with_tree(check_delay);
+}
+
+static void a_missing_lock_service_is_named(void **state)
 {
         AUTO(server_deinit) Server s = { 0 };
-        AUTO(tree_freep) Tree *local = NULL;
-        Link l = LINK_INIT(&s, "/x");
-        TreeAttr attr;
-        Tree *t = NULL;
+        char v3[] = "nfs", v4[] = "nfs4", remote[] = "rw,proto=tcp,local_lock=none", local[] = "rw,nolock";
 
         (void) state;
+        assert_true(locks_need_service(&(MountInfo) { .type = v3, .options = remote }));
+        assert_false(locks_need_service(&(MountInfo) { .type = v3, .options = local }));
+        assert_false(locks_need_service(&(MountInfo) { .type = v4, .options = remote }));
         need_server();
         init_server(&s, "127.0.0.1", "vers=3", false);
-        assert_int_equal(tree_local_new(exported("."), &local), 0);
-        assert_int_equal(nfs_tree_new(&l, give_local, local, &t), 0);
-        assert_int_equal(t->ops->mkdir(t, "changed", 0755), 0);
-        assert_int_equal(t->ops->create(t, "changed/a", 12345, 0640), 0);
-        assert_int_equal(t->ops->stat(t, "changed/a", &attr), 0);
-        assert_int_equal(attr.bytes, 12345);
-        assert_int_equal(t->ops->truncate(t, "changed/a", 20000), 0);
-        assert_int_equal(t->ops->link(t, "changed/a", "changed/b"), 0);
-        assert_int_equal(t->ops->rename(t, "changed/b", "changed/c", TREE_NO_REPLACE), 0);
-        assert_int_equal(t->ops->unlink(t, "changed/a"), 0);
-        assert_int_equal(t->ops->stat(t, "changed/a", &attr), -ENOENT);
-        assert_int_equal(t->ops->stat(t, "changed/c", &attr), 0);
-        assert_int_equal(attr.bytes, 20000);
-        assert_int_equal(t->ops->write(t, "changed/d", "text", 4, 0640), 0);
-        assert_int_equal(t->ops->chmod(t, "changed/d", 0400), 0);
-        assert_int_equal(tree_remove_all(t, "changed", 8), 0);
-        assert_int_equal(t->ops->stat(t, "changed", &attr), -ENOENT);
-        tree_free(t);
-        link_deinit(&l);
+        assert_int_equal(locks_check_service(&s, wait_now_ms() + WAIT_SILENCE_MS, NULL), -ENOLCK);
 }
 
 /* --- the program */
@@ -945,8 +934,8 @@ static const struct CMUnitTest server_tests[] = {
         cmocka_unit_test(open_files_survive_a_restart),
         cmocka_unit_test(tree_tells_its_space),
         cmocka_unit_test(tree_lists_thousands),
-        cmocka_unit_test(tree_without_a_mount_changes_nothing),
-        cmocka_unit_test(changes_go_to_the_tree_of_the_mount),
+        cmocka_unit_test(a_delayed_request_is_repeated),
+        cmocka_unit_test(a_missing_lock_service_is_named),
 };
 
 int main(void)
