@@ -35,7 +35,7 @@ static int make_clone(FileStore *fs, STORAGED_VOL, uint64_t bytes, NewFile *f, s
         if (r < 0)
                 return r;
         r = fs->data->ops->chmod(fs->data, f->tmp.rel, STORE_FILE_MODE);
-        return r < 0 ? store_fail(fs, err, r, "set the mode of", f->rel) : 0;
+        return r < 0 && !tree_forbids_chmod(r) ? store_fail(fs, err, r, "set the mode of", f->rel) : 0;
 }
 
 int filestore_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid,
@@ -117,7 +117,11 @@ static int protect(FileStore *fs, const char *rel, struct storaged_error *err)
                 return 0; /* a directory's mode belongs to the container */
         if (r == 0)
                 r = t->ops->chmod(t, rel, 0444);
-        if (r < 0)
+        if (tree_forbids_chmod(r))
+                fs->host->log(fs->host->handle, STORAGED_LOG_WARNING,
+                              "storage %s: the file of template %s stays writable, because the share forbids chmod",
+                              fs->storage, rel);
+        else if (r < 0)
                 return store_fail(fs, err, r, "protect", rel);
         if (t->ops->set_immutable)
                 (void) t->ops->set_immutable(t, rel, true); /* not supported by tmpfs, NFS and others */

@@ -212,7 +212,7 @@ static int make_with_qemu(FileStore *fs, NewFile *f, uint64_t bytes, struct stor
         if (r < 0)
                 return r;
         r = f->tmp.tree->ops->chmod(f->tmp.tree, f->tmp.rel, STORE_FILE_MODE);
-        return r < 0 ? store_fail(fs, err, r, "set the mode of", f->rel) : 0;
+        return r < 0 && !tree_forbids_chmod(r) ? store_fail(fs, err, r, "set the mode of", f->rel) : 0;
 }
 
 int newfile_make_image(FileStore *fs, NewFile *f, uint64_t bytes, struct storaged_error *err)

@@ -63,7 +63,7 @@ static bool keeps_writers(const struct stat *old, const struct stat *new)
 {
         if (new->st_mode & S_IWOTH)
                 return true;
-        if (old->st_mode & S_IWGRP && new->st_gid == old->st_gid)
+        if ((old->st_mode & new->st_mode &S_IWGRP) && new->st_gid == old->st_gid)
                 return true;
         return new->st_uid == old->st_uid || (old->st_uid == 0 && !(old->st_mode & S_IWGRP));
 }
@@ -76,8 +76,10 @@ int store_inherit_access(FileStore *fs, const char *rel, const char *heir, struc
         struct stat old, new;
         ssize_t n;
 
-        if (to < 0 || fstat(from, &old) < 0 || fchmod(to, (old.st_mode & DEFFILEMODE) | S_IWUSR) < 0)
+        if (to < 0 || fstat(from, &old) < 0)
                 return store_fail(fs, err, to < 0 ? to : -errno, "set the mode of", rel);
+        if (fchmod(to, (old.st_mode & DEFFILEMODE) | S_IWUSR) < 0 && !tree_forbids_chmod(-errno))
+                return store_fail(fs, err, -errno, "set the mode of", rel);
         (void) snprintf(path, sizeof(path), "/proc/self/fd/%d", from);
         n = getxattr(path, ACL_NAME, acl, sizeof(acl));
         if (n > 0 && fsetxattr(to, ACL_NAME, acl, (size_t) n, 0) < 0)

@@ -40,7 +40,9 @@ int tree_local_create(Tree *t, const char *path, uint64_t bytes, uint32_t mode)
                 return fd;
         if (bytes > INT64_MAX)
                 return fail_create(t, path, -EFBIG);
-        if ((bytes > 0 && ftruncate(fd, (off_t) bytes) < 0) || fchmod(fd, mode) < 0)
+        if (bytes > 0 && ftruncate(fd, (off_t) bytes) < 0)
+                return fail_create(t, path, -errno);
+        if (fchmod(fd, mode) < 0 && !tree_forbids_chmod(-errno))
                 return fail_create(t, path, -errno);
         tree_local_fill_first_block(fd, bytes);
         return 0;

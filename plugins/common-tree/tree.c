@@ -9,6 +9,11 @@
 #include <errno.h>
 #include <string.h>
 
+bool tree_forbids_chmod(int r)
+{
+        return r == -EPERM || r == -EACCES || r == -EOPNOTSUPP || r == -ENOSYS;
+}
+
 bool tree_is_no_directory(int r)
 {
         return r == -ENOENT || r == -ENOTDIR || r == -ELOOP || r == -EXDEV;

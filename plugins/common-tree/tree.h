@@ -114,6 +114,8 @@ DEFINE_CLEANUP(Tree *, tree_free)
 int tree_list_many(Tree *t, TreeMany *many);
 /* True for the errors that tree_list_many() skips. */
 bool tree_is_no_directory(int r);
+/* True if that error of chmod means that the share's ACLs decide instead, as on ZFS with aclmode=restricted. */
+bool tree_forbids_chmod(int r);
 /* 1 if the path leads to a file whose name is spelled differently, as on SMB, which ignores case; else 0, or -errno. */
 int tree_is_misspelled(Tree *t, const char *path);
 /* Reads at most the first `max` bytes of a file and adds a NUL. Free *ret. */
