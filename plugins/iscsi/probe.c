@@ -16,6 +16,7 @@ typedef struct Probe {
         struct iscsi_context *context;
         char initiator[TARGET_NAME_MAX];
         Offers *offers;
+        const Portal *asked; /* for a discovery */
         bool is_done;
         int status;
         char error[256]; /* the library overwrites its own when the target hangs up */
@@ -149,9 +150,12 @@ static void on_targets(struct iscsi_context *context, int status, void *data, vo
 {
         Probe *p = userdata;
 
-        for (const struct iscsi_discovery_address *a = data; status == SCSI_STATUS_GOOD && a; a = a->next)
+        for (const struct iscsi_discovery_address *a = data; status == SCSI_STATUS_GOOD && a; a = a->next) {
+                if (!a->portals)
+                        send_targets_add_at(p->offers, a->target_name, p->asked);
                 for (const struct iscsi_target_portal *portal = a->portals; portal; portal = portal->next)
                         send_targets_add(p->offers, a->target_name, portal->portal);
+        }
         on_done(context, status, NULL, p);
 }
 
@@ -167,7 +171,7 @@ static int discover_in_parts(const Target *t, const Portal *portal, const Chap *
         fd = iscsi_get_fd(p.context);
         r = fcntl(fd, F_SETFL, 0) < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0
                     ? -errno
-                    : send_targets_read(fd, ret);
+                    : send_targets_read(fd, portal, ret);
         return r < 0 ? error_set(err, -EPROTO, "discovery failed: %s", strerror(-r)) : 0;
 }
 
@@ -178,6 +182,7 @@ static int discover_with(const Target *t, const Portal *portal, const Chap *chap
 
         if (r < 0)
                 return r;
+        p.asked = portal;
         r = finish(&p, iscsi_discovery_async(p.context, on_targets, &p));
         if (r == -EPROTO && strstr(p.error, "unsupported flags"))
                 return discover_in_parts(t, portal, chap, ret, err);

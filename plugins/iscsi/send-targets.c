@@ -22,17 +22,27 @@ typedef struct Header {
 
 _Static_assert(sizeof(Header) == 48 && sizeof(QUESTION) % 4 == 0, "as on the wire");
 
+static void add_offer(Offers *offers, const char *name, Offer o)
+{
+        if (offers->n == OFFERS_MAX || !target_name_is_valid(name))
+                return;
+        (void) snprintf(o.target, sizeof(o.target), "%s", name);
+        (void) VEC_PUSH(offers, o);
+}
+
+void send_targets_add_at(Offers *offers, const char *name, const Portal *asked)
+{
+        add_offer(offers, name, (Offer) { .portal = *asked, .group = 1 });
+}
+
 void send_targets_add(Offers *offers, const char *name, const char *address)
 {
         size_t n = strcspn(address, ",");
         AUTO(freep) char *portal = strndup(address, n);
         Offer o = { .group = address[n] ? (uint16_t) strtoul(address + n + 1, NULL, 10) : 1 };
 
-        if (offers->n == OFFERS_MAX || !portal || !target_name_is_valid(name) ||
-            portal_parse(portal, ISCSI_PORT, &o.portal) < 0)
-                return;
-        (void) snprintf(o.target, sizeof(o.target), "%s", name);
-        (void) VEC_PUSH(offers, o);
+        if (portal && portal_parse(portal, ISCSI_PORT, &o.portal) >= 0)
+                add_offer(offers, name, o);
 }
 
 static int receive_part(int fd, Header *ret, StrBuf *text)
@@ -81,20 +91,28 @@ static int receive_all(int fd, StrBuf *text)
         return -EPROTO;
 }
 
-int send_targets_read(int fd, Offers *ret)
+int send_targets_read(int fd, const Portal *asked, Offers *ret)
 {
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
         const char *name = "";
+        bool lacks_address = false;
         int r = receive_all(fd, &text);
 
         for (size_t at = 0; r >= 0 && at < text.len; at += strlen(text.data + at) + 1) {
                 const char *address = str_skip(text.data + at, "TargetAddress=");
                 const char *next = str_skip(text.data + at, "TargetName=");
 
-                if (next)
+                if (next) {
+                        if (lacks_address)
+                                send_targets_add_at(ret, name, asked);
                         name = next;
-                if (address)
+                        lacks_address = true;
+                } else if (address) {
                         send_targets_add(ret, name, address);
+                        lacks_address = false;
+                }
         }
+        if (lacks_address)
+                send_targets_add_at(ret, name, asked);
         return r;
 }

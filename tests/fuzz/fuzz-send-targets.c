@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) < 0)
                 abort();
         if (send(pair[1], data, size, 0) > 0)
-                (void) send_targets_read(pair[0], &offers);
+                (void) send_targets_read(pair[0], &(Portal) { 0 }, &offers);
         VEC_EACH (o, &offers)
                 if (!target_name_is_valid(o->target))
                         abort();

@@ -36,9 +36,9 @@ class Luns(DaemonTest):
                 self.rfile.read()
         return self.serve(Login)
 
-    def offering(self, names):
+    def offering(self, names, address="TargetAddress=127.0.0.1:3260,1\0"):
         """The address of a portal that accepts each login, and lists those targets in parts of 4001 bytes."""
-        text = "".join(f"TargetName={name}\0TargetAddress=127.0.0.1:3260,1\0" for name in names).encode()
+        text = "".join(f"TargetName={name}\0{address}" for name in names).encode()
 
         class Discovery(socketserver.StreamRequestHandler):
             def handle(self):
@@ -127,6 +127,13 @@ class Luns(DaemonTest):
         names = [f"{TARGET}-{n}" for n in range(200)]
         rows = self.d.pvesm("scan", "iscsi", "%s:%d" % self.offering(names), "--output-format", "json").json
         self.assertCountEqual([row["target"] for row in rows], names)
+
+    def test_a_target_without_an_address_is_at_the_portal_that_was_asked(self):
+        for count in 2, 200:  # in one part, and in several
+            names = [f"{TARGET}-{n}" for n in range(count)]
+            portal = "%s:%d" % self.offering(names, address="")
+            rows = self.d.pvesm("scan", "iscsi", portal, "--output-format", "json").json
+            self.assertCountEqual([(row["target"], row["portal"]) for row in rows], [(name, portal) for name in names])
 
     def test_a_refused_discovery_is_shown(self):
         portal = self.plant(1, TARGET, [1], self.answering(0x201))
