@@ -247,9 +247,18 @@ static int add_item(Appliance *a, const xmlNode *item)
         }
 }
 
-static int add_firmware(Appliance *a)
+/* VMware and VirtualBox each have their own element for the firmware. VirtualBox also has EFI32, EFI64 and EFIDUAL. */
+static bool has_efi(const Appliance *a, const xmlNode *system)
 {
-        if (!str_eq(attribute(child_with(a->hardware, "Config", "key", "firmware"), "value"), "efi"))
+        const xmlNode *virtualbox = child(child(child(system, "Machine"), "Hardware"), "Firmware");
+
+        return str_eq(attribute(child_with(a->hardware, "Config", "key", "firmware"), "value"), "efi") ||
+               str_skip(attribute(virtualbox, "type"), "EFI");
+}
+
+static int add_firmware(Appliance *a, const xmlNode *system)
+{
+        if (!has_efi(a, system))
                 return 0;
         if (warn(a, "efi-state-lost", "bios", "ovmf") < 0 || json_add_string(a->args, "bios", "ovmf") < 0)
                 return -ENOMEM;
@@ -292,7 +301,7 @@ static int describe(Appliance *a, const xmlDoc *doc)
                         r = ++n > ITEMS_MAX ? error_set(&a->err, -EINVAL, "it has more than %d devices", ITEMS_MAX)
                                             : add_item(a, item);
         if (r >= 0)
-                r = add_firmware(a);
+                r = add_firmware(a, system);
         if (r >= 0)
                 r = strbuf_error(&a->boot);
         return r < 0 ? r : json_add_text(a->args, "boot", a->boot.data);

@@ -183,6 +183,10 @@ class Admission(DaemonTest):
         plain = self.store / "import/b.ovf"
         plain.write_text(DESCRIPTION)
         self.assertEqual(self.metadata("b.ovf").data["disks"]["sata1"]["volid"], "st:import/two.raw")
+        for firmware, bios in ("EFI", "ovmf"), ("EFI64", "ovmf"), ("BIOS", None):
+            machine = f'<vbox:Machine xmlns:vbox="urn:vbox"><Hardware><Firmware type="{firmware}"/></Hardware></vbox:Machine>'
+            plain.write_text(DESCRIPTION.replace('"efi"', '"bios"').replace("</VirtualSystem>", machine + "</VirtualSystem>"))
+            self.assertEqual(self.metadata("b.ovf").data["create-args"].get("bios"), bios)
         tpm = "<Item><r:ResourceType>1</r:ResourceType><r:ResourceSubType>vmware.vtpm</r:ResourceSubType></Item><Item>"
         odd = DESCRIPTION.replace('ovf:fileRef="f2"', "").replace('ovf:fileRef', 'ovf:parentRef="d0" ovf:fileRef')
         plain.write_text(odd.replace("<Item>", tpm, 1))
