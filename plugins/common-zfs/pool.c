@@ -29,7 +29,7 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
                 return r;
         if (r > 0)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", err->text);
-        r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used,keystatus", z->dataset);
+        r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used,keystatus,readonly", z->dataset);
         if (r < 0 && r != -ENOENT)
                 return r;
         if (r < 0 || sscanf(text, "filesystem %" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) != 2)
@@ -38,6 +38,9 @@ int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
         if (strstr(text, "unavailable"))
                 return error_set_param(err, -ENODEV, "pool", "ZFS dataset '%s' is locked: run `zfs load-key`",
                                        z->dataset);
+        if (str_ends_with(text, "\ton\n"))
+                (void) snprintf(ret->reason, sizeof(ret->reason),
+                                "READ_ONLY: ZFS dataset '%.150s' is read-only; see `zfs get readonly`", z->dataset);
         ret->total_bytes = ret->avail_bytes + ret->used_bytes;
         ret->is_active = true;
         return 0;

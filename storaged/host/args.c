@@ -14,7 +14,8 @@
 
 #define NAME_BYTES_MAX 255 /* NAME_MAX of all file systems */
 #define SNAPSHOT_BYTES_MAX 128
-#define SNAPSHOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-."
+/* With a colon, because other tools put the time of day into the name. */
+#define SNAPSHOT_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:"
 
 int args_string(json_object *args, const char *key, const char **ret, struct storaged_error *err)
 {
@@ -43,16 +44,12 @@ int args_volume(json_object *args, uint32_t naming, struct storaged_volname *ret
         return 0;
 }
 
-static bool is_snapshot(const char *name, const char *allowed)
+bool args_is_snapshot(const char *name)
 {
         size_t n = strlen(name);
 
-        return n > 0 && n <= SNAPSHOT_BYTES_MAX && strspn(name, allowed) == n && name[0] != '-' && name[0] != '.';
-}
-
-bool args_is_snapshot(const char *name)
-{
-        return is_snapshot(name, SNAPSHOT_CHARACTERS);
+        return n > 0 && n <= SNAPSHOT_BYTES_MAX && strspn(name, SNAPSHOT_CHARACTERS) == n && name[0] != '-' &&
+               name[0] != '.';
 }
 
 int args_snapshot(json_object *args, bool is_required, const char **ret, struct storaged_error *err)
@@ -67,7 +64,7 @@ int args_snapshot(json_object *args, bool is_required, const char **ret, struct 
         r = args_string(args, "snapshot", &s, err);
         if (r < 0)
                 return r;
-        if (!is_snapshot(s, SNAPSHOT_CHARACTERS ":")) /* other tools put the time of day into the name */
+        if (!args_is_snapshot(s))
                 return error_set_param(
                         err, -EINVAL, "snapshot",
                         "invalid snapshot name '%.140s': use up to %d letters, digits, '_', '-' and '.', "

@@ -13,6 +13,7 @@
 #include "core/guest/agent.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
+#include "host/args.h"
 #include "wire/traits.h"
 
 /* One call of a worker, fed by an export if `from` is set. */
@@ -405,6 +406,11 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
         uint64_t share = get_share(d, state);
         int r;
 
+        if (snapshot && !args_is_snapshot(snapshot)) { /* see can_verify_snapshots() */
+                job_log(j, "snapshot '%s' is checked only by the checksums of its stream, because of its name",
+                        snapshot);
+                return 0;
+        }
         if (str_eq(d->plan.format, "subvol")) {
                 source.op = "compare_tree";
                 source.stream = "tar+size";

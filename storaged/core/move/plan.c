@@ -274,6 +274,12 @@ static bool has_valid_names(const Plan *p, bool (*is_valid)(const char *name))
         return true;
 }
 
+/* A snapshot is compared under its name. ZFS's stream has checksums, so one that can't be named may come along. */
+static bool can_verify_snapshots(const Plan *p)
+{
+        return has_valid_names(p, args_is_snapshot) || p->from->type->naming == STORAGED_NAMING_ZFS;
+}
+
 static void choose_snapshots(Plan *p)
 {
         const Feature *from = type_find_feature(p->from->type, p->old_format, false);
@@ -296,7 +302,7 @@ static void choose_snapshots(Plan *p)
         else if (p->is_running && is_file && !p->stat->chain_used)
                 p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
         else if (!p->is_running && !p->is_linked && !p->stat->parent && !storage_has_chains(p->from) &&
-                 has_valid_names(p, args_is_snapshot) && !storage_has_chains(p->to) && *to->exports_with_snapshots &&
+                 can_verify_snapshots(p) && !storage_has_chains(p->to) && *to->exports_with_snapshots &&
                  str_eq(from->exports_with_snapshots, to->exports_with_snapshots))
                 p->stream = to->exports_with_snapshots;
         else if (p->stream)

@@ -7,7 +7,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import DaemonTest, main, run, wait_until
 
 ZFS = """#!/bin/sh
-case "$*" in *used,keystatus*) printf 'filesystem\\t9\\t9\\t{}\\n' ;; *'mountpoint tank/data') echo /mnt/data ;; esac
+case "$*" in *used,keystatus*) printf 'filesystem\\t9000000000\\t9\\t{}\\n' ;; *'mountpoint tank/data') echo /mnt/data ;; esac
 """
 
 
@@ -26,6 +26,21 @@ class Answers(DaemonTest):
     def test_a_locked_dataset_is_not_active(self):
         self.add_pool("unavailable")
         self.wait_reason("zfs load-key")
+
+    def test_a_read_only_dataset_is_reported(self):
+        self.add_pool("-\\ton")
+        self.wait_reason("READ_ONLY: ZFS dataset")
+        self.assertIn("is read-only", self.d.pvesm("doctor", check=False).out)
+
+    def test_snapshots_of_any_name_move_between_pools(self):
+        self.add_pool("-")
+        rows = "".join(f"tank/data/vm-100-disk-0{at}\t{'snapshot' if at else 'volume'}\t1048576\t-\t0\t1\t-\t16384\t0\t7\t-\n"
+                       for at in ("", "@syncoid_nas_2026-01-05:10:00:01-GMT01:00", "@before the upgrade"))
+        with open(self.tmp + "/bin/zfs", "a", encoding="ascii") as f:
+            f.write(f'case "$*" in *volsize*tank/data*) printf "{rows}" ;; esac\n')
+        self.write_config("zfspool: one\n\tpool tank/data\n\nzfspool: two\n\tpool tank/two\n\tsparse 1\n")
+        wait_until(lambda: self.d.pvesm("list", "two", check=False).rc == 0, "both are defined")
+        self.assertIn("snapshots: 2, moved", self.d.pvesm("move", "one:vm-100-disk-0", "two", "--dry-run").out)
 
     def test_another_provider_is_named_and_can_be_disabled(self):
         self.start_daemon()
