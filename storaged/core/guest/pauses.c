@@ -92,7 +92,24 @@ void pauses_end(Core *c)
         while (c->pauses->all.n > 0)
                 drop(c->pauses, c->pauses->all.n - 1);
         VEC_DEINIT(&c->pauses->all);
+        strlist_deinit(&c->pauses->lost_locks);
+        json_object_put(c->pauses->readings);
         free(TAKE(c->pauses));
+}
+
+bool pauses_has_lost_lock(const Core *c, const char *guest)
+{
+        return c->pauses && strlist_has(&c->pauses->lost_locks, guest);
+}
+
+static void report_lost_lock(Problems *list, const char *guest)
+{
+        const Problem p = { "GUEST_LOCK_LOST", SEVERITY_ERROR, .object = guest,
+                            .remedy = "switch the guest off with `pvesm guest stop` or `qm stop`, and start it again",
+                            .alarm.name = ALARM };
+
+        problem_add(list, &p, "guest %s on node '%s' has lost its NFS lock in an outage, and can't use its disk", guest,
+                    list->core->node);
 }
 
 void pauses_report(Problems *list)
@@ -101,6 +118,8 @@ void pauses_report(Problems *list)
                 problem_undecided(list, ALARM, NULL);
                 return;
         }
+        VEC_EACH (guest, &list->core->pauses->lost_locks)
+                report_lost_lock(list, *guest);
         VEC_EACH (pause, &list->core->pauses->all) {
                 const Problem p = {
                         "GUEST_PAUSED",
@@ -112,6 +131,8 @@ void pauses_report(Problems *list)
                         .alarm.name = ALARM
                 };
 
+                if (pauses_has_lost_lock(list->core, pause->guest))
+                        continue;
                 if (pause->lasts)
                         problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", pause->guest,
                                     list->core->node, pause->why ?: "its disk keeps failing");

@@ -15,6 +15,8 @@ typedef struct Pause {
 
 typedef struct Pauses {
         VEC(Pause) all;
+        StrList lost_locks;    /* the guests that lost-locks.c has found, paused or not */
+        json_object *readings; /* the agent's last answer to lost-locks.c; or NULL */
 } Pauses;
 
 /* Forgets the guests that run again or are gone. Call it after each look. 0 or -ENOMEM. */
@@ -23,6 +25,7 @@ int pauses_keep(Core *c, const Inventory *guests);
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
 /* The guest has continued, so its next pause is a new one. */
 void pauses_forget(Core *c, const Guest *g);
-/* Adds those pauses that are not just momentary. */
+bool pauses_has_lost_lock(const Core *c, const char *guest);
+/* Adds the lost locks, and those pauses that are not just momentary. */
 void pauses_report(Problems *list);
 void pauses_end(Core *c);

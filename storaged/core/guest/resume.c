@@ -17,6 +17,7 @@
 #include "core/guest/agent.h"
 #include "core/guest/control.h"
 #include "core/guest/inventory.h"
+#include "core/guest/lost-locks.h"
 #include "core/guest/pauses.h"
 #include "core/guest/policy.h"
 #include "core/guest/volumes.h"
@@ -224,7 +225,8 @@ static void flush(Job *j, const Guest *g)
 
 static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
 {
-        bool may_write = check_guest(j, round, g, why) >= 0 && job_ha_gate_resume(j, g, why) >= 0;
+        bool may_write = check_guest(j, round, g, why) >= 0 && lost_locks_check(job_get_core(j), g, why) >= 0 &&
+                         job_ha_gate_resume(j, g, why) >= 0;
         bool is_skipped = policy_skips(&round->policy, g);
 
         if (may_write && round->mode == RESUME_NOW && (is_skipped || round->only_flushes))
@@ -275,13 +277,25 @@ static const char *why_it_stays(const Round *round, const Paused *p)
         return p->outcome == OUTCOME_READY && !round->policy.is_auto ? "automatic resuming is off" : NULL;
 }
 
+/* Brings Core.pauses up to date. If the locks can't be tested, the guests are resumed all the same. */
+static int note_guests(Job *j, const Round *round, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (pauses_keep(job_get_core(j), &round->guests) < 0)
+                return error_oom(err);
+        if (job_lost_locks_find(j, &round->guests, round->mode == RESUME_DRY_RUN, &why) < 0)
+                log_warning("can't test the guests' NFS locks: %s", why.text);
+        return 0;
+}
+
 /* The policy has been read. */
 static int handle_all(Job *j, Round *round, struct storaged_error *err)
 {
         int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err);
 
-        if (r >= 0 && pauses_keep(job_get_core(j), &round->guests) < 0)
-                r = error_oom(err);
+        if (r >= 0)
+                r = note_guests(j, round, err);
         INVENTORY_EACH (g, &round->guests)
                 if (r >= 0 && guest_is_stalled(g) && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
                         r = error_oom(err);
@@ -344,7 +358,7 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
         int r;
 
         if (!guest_process_any_qemu(c->paths.root))
-                return pauses_keep(c, &round->guests) < 0 ? error_oom(err) : 0;
+                return note_guests(j, round, err);
         r = job_read_policy(j, &round->policy, err);
         round->only_flushes = !round->policy.is_auto;
         if (r >= 0)

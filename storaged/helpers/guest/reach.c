@@ -18,6 +18,7 @@
 #define COMMAND_LINE_MAX (1u << 20)
 #define FOLIO_MAX (2 << 20)
 #define EXIT_LOST 3
+#define EXIT_LOCK_LOST 4
 
 /* Other errors, such as those of root_squash, say nothing about the guest. */
 static bool is_loss(int code)
@@ -43,7 +44,8 @@ static int read_as_guest(pid_t guest, int number)
         return read_block(fd);
 }
 
-/* 0 or -errno. The mode of a link in /proc/PID/fd is that of the descriptor. */
+/* 0 or -errno; -ENOLCK if only the guest's descriptor fails. The mode of a link in /proc/PID/fd is that of the
+ * descriptor. */
 static int read_disk(pid_t guest, const char *link, int number)
 {
         AUTO(closep) int fd = -EBADF;
@@ -58,7 +60,10 @@ static int read_disk(pid_t guest, const char *link, int number)
                 return 0;
         fd = open(link, O_RDONLY | O_DIRECT | O_CLOEXEC);
         r = read_block(fd);
-        return is_loss(r) || !S_ISREG(st.st_mode) ? r : read_as_guest(guest, number);
+        if (is_loss(r) || !S_ISREG(st.st_mode))
+                return r;
+        r = read_as_guest(guest, number);
+        return r == -EIO ? -ENOLCK : r;
 }
 
 static int run_reader(pid_t guest)
@@ -72,8 +77,13 @@ static int run_reader(pid_t guest)
         (void) snprintf(path, sizeof(path), "/proc/%d/fd", guest);
         (void) fs_list_dir(path, &names); /* it may have ended */
         for (size_t i = 0; i < names.n; i++) {
+                int r;
+
                 (void) snprintf(path, sizeof(path), "/proc/%d/fd/%s", guest, names.items[i]);
-                has_lost |= is_loss(read_disk(guest, path, (int) strtol(names.items[i], NULL, 10)));
+                r = read_disk(guest, path, (int) strtol(names.items[i], NULL, 10));
+                if (r == -ENOLCK)
+                        return EXIT_LOCK_LOST;
+                has_lost |= is_loss(r);
         }
         return has_lost ? EXIT_LOST : 0;
 }
@@ -130,16 +140,21 @@ static int finish(json_object *row, uint64_t deadline)
         if (ended != reader)
                 return 0;
         json_object_object_del(row, "reader");
-        return json_add_bool01(row, "fails", WIFEXITED(status) && WEXITSTATUS(status) == EXIT_LOST);
+        status = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
+        if (status == EXIT_LOCK_LOST && json_add_bool01(row, "lock-lost", true) < 0)
+                return -ENOMEM;
+        return json_add_bool01(row, "fails", status == EXIT_LOST || status == EXIT_LOCK_LOST);
 }
 
 int reach_read(const char *root, json_object *args, json_object **ret)
 {
         AUTO_JSON *all = json_object_new_array(), *rows = json_object_new_array();
         json_object *before = json_get(args, "before");
-        int r = rows ? guest_process_list_qemu(root, all) : -ENOMEM;
+        int r = rows ? 0 : -ENOMEM;
         uint64_t deadline;
 
+        if (r >= 0 && !json_get_bool(args, "only-these", false))
+                r = guest_process_list_qemu(root, all);
         JSON_EACH (pid, json_get(args, "pids"))
                 if (r >= 0)
                         r = begin(before, json_object_get_int(pid), rows);
