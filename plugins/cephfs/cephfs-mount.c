@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "common-ceph/ceph-kernel.h"
+#include "common-ceph/ceph-login.h"
 #include "common-file/fuse-client.h"
 #include "base/str.h"
 
@@ -138,6 +139,7 @@ static int mount_by_fuse(const MountPlan *plan, const char *path, STORAGED_ERR)
 {
         const CephPlan *p = (const CephPlan *) plan;
         const CephCluster *c = &p->fs->cluster;
+        const CephLogin login = ceph_login_get(c, CEPH_FOR_STORAGED);
         Args a = { .n = 0 };
         char options[1024];
         size_t n;
@@ -148,11 +150,11 @@ static int mount_by_fuse(const MountPlan *plan, const char *path, STORAGED_ERR)
         if (*p->options)
                 (void) snprintf(options + n, sizeof(options) - n, ",%s", p->options);
         add(&a, "ceph-fuse", path);
-        add(&a, "--id", c->user);
-        add(&a, "-c", c->conf ? c->conf : "/dev/null"); /* /etc/ceph may describe another cluster */
-        add(&a, "-m", c->monhost);
-        add(&a, c->is_key_alone ? "--keyfile" : "--keyring", c->keyring);
-        add(&a, "--auth_client_required", c->monhost && !c->keyring ? "none" : NULL);
+        add(&a, "--id", login.user);
+        add(&a, "-c", login.conf ? login.conf : "/dev/null"); /* /etc/ceph may describe another cluster */
+        add(&a, "-m", login.monhost);
+        add(&a, str_eq(login.key_option, "keyfile") ? "--keyfile" : "--keyring", login.key_file);
+        add(&a, "--auth_client_required", login.auth);
         add(&a, "--client_fs", p->fs->name);
         add(&a, "-r", p->fs->subdir);
         add(&a, "--client_mount_timeout", "5");

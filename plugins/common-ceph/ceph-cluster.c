@@ -14,7 +14,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 
-#include "common-ceph/ceph-keyring.h"
+#include "common-ceph/ceph-login.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "wire/json-rows.h"
@@ -134,13 +134,13 @@ void ceph_cluster_deinit(CephCluster *c)
 
 /* --- the connection */
 
-static int set_options(CephCluster *c, rados_t rados)
+static int set_options(CephCluster *c, const CephLogin *login, rados_t rados)
 {
         char connect_s[16], mon_s[16], osd_s[16];
         const char *const options[][2] = {
-                { "mon_host", c->monhost },
-                { c->is_key_alone ? "keyfile" : "keyring", c->keyring },
-                { "auth_client_required", c->monhost && !c->keyring ? "none" : NULL },
+                { "mon_host", login->monhost },
+                { login->key_option, login->key_file },
+                { "auth_client_required", login->auth },
                 { "client_mount_timeout", connect_s },
                 { "rados_mon_op_timeout", mon_s },
                 { "rados_osd_op_timeout", osd_s },
@@ -197,29 +197,28 @@ static int check_keyring(const CephCluster *c, STORAGED_ERR)
         return flaw ? refuse_keyring(c, flaw, err) : 0;
 }
 
-static int make_handle(CephCluster *c, rados_t *ret, STORAGED_ERR)
+static int make_handle(CephCluster *c, const CephLogin *login, rados_t *ret, STORAGED_ERR)
 {
         AUTO(shutdownp) rados_t rados = NULL;
         char name[256];
         int r;
 
-        ceph_cluster_find_key(c);
         r = check_keyring(c, err);
         if (r < 0)
                 return r;
-        (void) snprintf(name, sizeof(name), "client.%s", c->user);
+        (void) snprintf(name, sizeof(name), "client.%s", login->user);
         r = rados_create2(&rados, "ceph", name, 0);
         if (r < 0)
                 return error_set(err, r, "storage '%s': invalid Ceph user '%s': %s", c->storage, name, strerror(-r));
-        if (c->conf) {
-                r = rados_conf_read_file(rados, c->conf);
+        if (login->conf) {
+                r = rados_conf_read_file(rados, login->conf);
                 if (r < 0)
                         return error_set(err, r,
                                          "storage '%s': can't read '%s', the configuration of the local Ceph cluster: "
                                          "%s; for an external cluster set monhost",
-                                         c->storage, c->conf, strerror(-r));
+                                         c->storage, login->conf, strerror(-r));
         }
-        r = set_options(c, rados);
+        r = set_options(c, login, rados);
         if (r < 0)
                 return error_set(err, r, "storage '%s': librados rejects the configuration: %s", c->storage,
                                  strerror(-r));
@@ -275,24 +274,46 @@ void ceph_cluster_set_pools(CephCluster *c, const char *const *pools)
                 (void) strlist_adds(&c->pools, *pools);
 }
 
-int ceph_cluster_connect(CephCluster *c, STORAGED_ERR)
+static int log_in(CephCluster *c, const CephLogin *login, rados_t *ret, STORAGED_ERR)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(shutdownp) rados_t rados = NULL;
+        int r = make_handle(c, login, &rados, err);
+
+        if (r < 0)
+                return r;
+        r = rados_connect(rados);
+        if ((r == -EIO || r == -EINVAL) && ceph_login_check_key_type(login, rados, "librados", &why) < 0)
+                return error_set(err, why.code, "storage '%s': %s", c->storage, why.text);
+        if (r == -EIO && login->key_file) /* KeyRing::load() reports all syntax errors like this */
+                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
+        if (r < 0)
+                return ceph_fail(c, r, err, "connect to the Ceph cluster as client.%s", login->user);
+        *ret = TAKE(rados);
+        return 0;
+}
+
+int ceph_cluster_try_login(CephCluster *c, const CephLogin *login, STORAGED_ERR)
 {
         AUTO(shutdownp) rados_t rados = NULL;
+
+        return log_in(c, login, &rados, err);
+}
+
+int ceph_cluster_connect(CephCluster *c, STORAGED_ERR)
+{
+        CephLogin login;
         int r;
 
         assert(c->watch.due_ms > 0); /* rados_connect() may hang */
         if (c->rados && !c->is_stale)
                 return 0;
         ceph_cluster_disconnect(c);
-        r = make_handle(c, &rados, err);
+        ceph_cluster_find_key(c);
+        login = ceph_login_get(c, CEPH_FOR_STORAGED);
+        r = log_in(c, &login, &c->rados, err);
         if (r < 0)
                 return r;
-        r = rados_connect(rados);
-        if (r == -EIO && c->keyring) /* KeyRing::load() reports all syntax errors like this */
-                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
-        if (r < 0)
-                return ceph_fail(c, r, err, "connect to the Ceph cluster as client.%s", c->user);
-        c->rados = TAKE(rados);
         read_monitor_map(c);
         return 0;
 }

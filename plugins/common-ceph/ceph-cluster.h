@@ -18,6 +18,7 @@
 #define CEPH_NOTIFY_MS 30000 /* a change of an image waits for its watchers several times, 5 s each if one has died */
 #define CEPH_LONG_MS 90000   /* for each step of a stream */
 
+typedef struct CephLogin CephLogin;
 typedef struct CephCluster CephCluster;
 struct CephCluster {
         const struct storaged_host *host;
@@ -55,6 +56,8 @@ void ceph_cluster_find_key(CephCluster *c);
 /* Connects unless connected. A watch must be set (CEPH_WATCH(&c->watch, …)). */
 int ceph_cluster_connect(CephCluster *c, STORAGED_ERR);
 void ceph_cluster_disconnect(CephCluster *c);
+/* Tries another consumer's login, on a connection of its own. A watch must be set. */
+int ceph_cluster_try_login(CephCluster *c, const CephLogin *login, STORAGED_ERR);
 /* For the present connection. */
 void ceph_cluster_set_timeout(CephCluster *c, const char *option, int seconds);
 /* From now on the timeout for objects is CEPH_OSD_STREAM_S instead of CEPH_OSD_OP_S. */

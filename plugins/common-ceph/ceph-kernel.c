@@ -15,12 +15,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "common-ceph/ceph-keyring.h"
+#include "common-ceph/ceph-login.h"
 #include "common-ceph/ceph-mon.h"
 #include "common/sysfs.h"
 #include "wire/json-rows.h"
 
-#define TEXT_MAX 8192
 #define MODPROBE_MS 30000
 #define MODPROBE_MAX "120s"
 
@@ -56,66 +55,32 @@ int ceph_kernel_load(CephCluster *c, const char *module, STORAGED_ERR)
                          r < 0 ? why.text : result.last_error, strcmp(module, "rbd") == 0 ? "krbd 0" : "fuse 1");
 }
 
-/* From a keyring; without `user`, from a file with only the key. */
-static int read_key(const char *path, const char *user, char text[static TEXT_MAX], char key[static CEPH_KEY_MAX])
-{
-        AUTO(fclosep) FILE *f = fopen(path, "re");
-        size_t n = f ? fread(text, 1, TEXT_MAX - 1, f) : 0;
-
-        text[n] = '\0';
-        if (!f)
-                return -errno;
-        if (user)
-                return ceph_keyring_find(text, user, key, CEPH_KEY_MAX);
-        n = strcspn(text, " \t\r\n");
-        if (n == 0 || n >= CEPH_KEY_MAX)
-                return -ENOKEY;
-        memcpy(key, text, n);
-        key[n] = '\0';
-        return 0;
-}
-
-static int find_key(const CephCluster *c, char text[static TEXT_MAX], char key[static CEPH_KEY_MAX])
-{
-        char paths[1024] = "", *rest = NULL;
-        int r = -ENOKEY;
-
-        if (c->keyring)
-                return read_key(c->keyring, c->is_key_alone ? NULL : c->user, text, key);
-        if (rados_conf_get(c->rados, "key", key, CEPH_KEY_MAX) >= 0 && *key)
-                return 0;
-        if (rados_conf_get(c->rados, "keyfile", paths, sizeof(paths)) >= 0 && *paths)
-                return read_key(paths, NULL, text, key);
-        (void) rados_conf_get(c->rados, "keyring", paths, sizeof(paths));
-        for (char *path = strtok_r(paths, ",; ", &rest); path && r < 0; path = strtok_r(NULL, ",; ", &rest))
-                r = read_key(path, c->user, text, key);
-        return r;
-}
-
 int ceph_kernel_give_key(CephCluster *c, StrBuf *options, STORAGED_ERR)
 {
-        char text[TEXT_MAX] = "", key[CEPH_KEY_MAX] = "", name[256], methods[64] = "";
+        const CephLogin login = ceph_login_get(c, CEPH_FOR_KERNEL);
+        char key[CEPH_KEY_MAX] = "", name[256], methods[64] = "";
         unsigned char payload[CEPH_KEY_MAX];
         int r;
 
-        strbuf_addf(options, "name=%s", c->user);
+        strbuf_addf(options, "name=%s", login.user);
         (void) rados_conf_get(c->rados, "auth_client_required", methods, sizeof(methods));
-        r = strstr(methods, "cephx") ? find_key(c, text, key) : -ENOKEY;
+        r = strstr(methods, "cephx") ? ceph_login_read_key(&login, c->rados, key) : -ENOKEY;
         if (r < 0 && strstr(methods, "none")) /* librados has connected without one, too */
                 return 0;
         if (r < 0)
                 return error_set(err, -ENOKEY,
                                  "storage '%s': the kernel's client needs the key of client.%s in the storage's own "
                                  "keyring: set --keyring",
-                                 c->storage, c->user);
+                                 c->storage, login.user);
         r = ceph_keyring_decode(key, payload, sizeof(payload));
-        (void) snprintf(name, sizeof(name), "client.%s", c->user);
+        (void) snprintf(name, sizeof(name), "client.%s", login.user);
         strbuf_addf(options, ",key=%s", name);
         if (r >= 0 && syscall(SYS_add_key, "ceph", name, payload, (size_t) r, KEY_SPEC_PROCESS_KEYRING) < 0)
                 r = -errno;
-        explicit_bzero(text, sizeof(text));
         explicit_bzero(key, sizeof(key));
         explicit_bzero(payload, sizeof(payload));
+        if (r < 0 && ceph_login_check_key_type(&login, c->rados, "Linux", err) < 0)
+                return -EKEYREJECTED;
         return r < 0 ? error_set(err, r, "storage '%s': the kernel rejects the key of %s: %s", c->storage, name,
                                  strerror(-r))
                      : 0;

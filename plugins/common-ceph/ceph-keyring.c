@@ -33,6 +33,17 @@ int ceph_keyring_decode(const char *text, unsigned char *ret, size_t size)
         return (int) n;
 }
 
+/* A key has its type (2 bytes), a time (8), the length of its secret (2) and the secret, all in little endian. */
+int ceph_keyring_get_type(const char *text)
+{
+        unsigned char key[CEPH_KEY_MAX] = { 0 };
+        int n = ceph_keyring_decode(text, key, sizeof(key));
+        int type = n == 12 + (key[10] | key[11] << 8) ? key[0] | key[1] << 8 : -EBADMSG;
+
+        explicit_bzero(key, sizeof(key));
+        return type;
+}
+
 /* A part of a line, without surrounding blanks. */
 typedef struct Piece {
         const char *at;

@@ -31,6 +31,7 @@
                   .max_length = 4096,                                                                       \
                   .description = "File with the user's key. Default: as in ceph.conf." }
 
+static const struct storaged_property no_params[] = { { 0 } };
 static const struct storaged_property connection_params[] = { CONNECTION, { 0 } };
 
 static const char *const applications[] = { "rbd", "cephfs", "rgw", NULL };
@@ -151,6 +152,8 @@ const struct storaged_action rbd_actions[] = {
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
         { "finish-rollback", "Finish an interrupted rollback, unless the image was written since",
           STORAGED_ACTION_STORAGE | STORAGED_ACTION_TASK, volume_params },
+        { "try-logins", "Log in to Ceph as the guests would", STORAGED_ACTION_STORAGE | STORAGED_ACTION_READ,
+          no_params },
         CEPH_FENCING_ACTIONS,
         { 0 },
 };
@@ -243,6 +246,8 @@ int rbd_act(const struct storaged_host *host, void *self, const char *action, co
                 return rbdstore_inode(self, args, fn, userdata, err);
         if (self && strcmp(action, "flatten") == 0)
                 return rbdstore_flatten(self, args, fn, userdata, err);
+        if (self && strcmp(action, "try-logins") == 0)
+                return rbdstore_try_logins(self, err);
         if (self && strcmp(action, "purge") == 0)
                 return rbdstore_purge(self, args, err);
         if (self && strcmp(action, "finish-rollback") == 0)

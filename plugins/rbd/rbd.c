@@ -13,6 +13,7 @@
 
 #include "common-ceph/ceph-degraded.h"
 #include "common-ceph/ceph-fence.h"
+#include "common-ceph/ceph-login.h"
 #include "common-ceph/ceph-mon.h"
 #include "common-ceph/ceph-monitors.h"
 #include "common-ceph/ceph-quota.h"
@@ -403,7 +404,7 @@ static size_t add_pair(char *to, size_t at, size_t size, const char *key, const 
 /* Only computes the URI. Entries of mon_host are separated by ';', because a comma would end the option of QEMU. */
 static int uri(RbdStore *s, const char *name, const char *snap, char *ret, size_t size, STORAGED_ERR)
 {
-        const CephCluster *c = &s->cluster;
+        const CephLogin login = ceph_login_get(&s->cluster, CEPH_FOR_QEMU);
         size_t n = add_pair(ret, 0, size, "rbd:", s->pool);
         char hosts[1024];
 
@@ -412,18 +413,19 @@ static int uri(RbdStore *s, const char *name, const char *snap, char *ret, size_
         n = add_pair(ret, n, size, "/", name);
         if (snap)
                 n = add_pair(ret, n, size, "@", snap);
-        if (c->conf)
-                n = add_pair(ret, n, size, ":conf=", c->conf);
-        if (c->monhost) {
-                (void) snprintf(hosts, sizeof(hosts), "%s", c->monhost);
+        if (login.conf)
+                n = add_pair(ret, n, size, ":conf=", login.conf);
+        if (login.monhost) {
+                (void) snprintf(hosts, sizeof(hosts), "%s", login.monhost);
                 for (char *p = hosts; *p; p++)
                         *p = *p == ',' ? ';' : *p;
                 n = add_pair(ret, n, size, ":mon_host=", hosts);
-                n = add_pair(ret, n, size, ":auth_client_required=", c->keyring ? "cephx" : "none");
+                n = add_pair(ret, n, size, ":auth_client_required=", login.auth);
         }
-        n = add_pair(ret, n, size, ":id=", c->user);
-        if (c->keyring)
-                n = add_pair(ret, n, size, c->is_key_alone ? ":keyfile=" : ":keyring=", c->keyring);
+        n = add_pair(ret, n, size, ":id=", login.user);
+        if (login.key_file)
+                n = add_pair(ret, n, size,
+                             str_eq(login.key_option, "keyfile") ? ":keyfile=" : ":keyring=", login.key_file);
         return n + 1 < size ? 0 : error_set(err, -ENAMETOOLONG, "the path of volume %s is too long", name);
 }
 

@@ -380,6 +380,8 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         if (r >= 0)
                 r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
         if (r == 0)
+                r = logins_report(s, fn, userdata);
+        if (r == 0)
                 r = store_report_read_only(s, s->pool, fn, userdata);
         if (r == 0 && s->data_pool)
                 r = store_report_read_only(s, s->data_pool, fn, userdata);

@@ -91,6 +91,9 @@ int rbdstore_flatten(RbdStore *s, const struct storaged_config *args, storaged_j
 /* settings.c: the action `volume-settings` */
 int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata,
                       STORAGED_ERR);
+/* logins.c: a finding if guests can't log in, which needs a connection and a watch; the action `try-logins` */
+int logins_report(RbdStore *s, storaged_finding_fn fn, void *userdata);
+int rbdstore_try_logins(RbdStore *s, STORAGED_ERR);
 /* list.c */
 int rbdstore_list(void *self, const struct storaged_list_filter *filter, storaged_volume_fn fn, void *userdata,
                   STORAGED_ERR);

@@ -68,6 +68,7 @@ static void parse_words(const char *text)
         (void) blocklist_parse_time(text, &end);
         (void) ceph_keyring_find_flaw(text, strlen(text));
         (void) ceph_keyring_find(text, "a", key, sizeof(key));
+        assert(ceph_keyring_get_type(text) <= UINT16_MAX);
         assert(ceph_keyring_decode(text, bytes, sizeof(bytes)) <= (int) sizeof(bytes));
 }
 

@@ -21,7 +21,7 @@ static bool is_error(const char *code)
 bool reason_locks_guests_out(const char *code)
 {
         return str_eq(code, "READ_ONLY") || str_eq(code, "QEMU_USER_DENIED") || str_eq(code, "SMB_OPTION_MISSING") ||
-               str_eq(code, "NO_LOCK_SERVICE");
+               str_eq(code, "NO_LOCK_SERVICE") || str_eq(code, "GUEST_LOGIN_FAILS");
 }
 
 static const char *find_remedy(const char *code)

@@ -341,6 +341,40 @@ static int with_secrets(Job *j, Edit *e, int (*run)(Core *c, void *data, struct 
         return r < 0 ? r : job_aside(j, run, e, err);
 }
 
+/* --- the guests' login */
+
+/* Whether the storage's guests log in to its server themselves, and this change decides how. */
+static bool changes_login(const Edit *e, const StorageConfig *s)
+{
+        if (!s || !s->type || !type_find_action(s->type, "try-logins") ||
+            !storage_config_is_enabled_on(s, e->core->node))
+                return false;
+        return e->kind == EDIT_ADD || e->secrets.n > 0 || edit_touches(e, "username") || edit_touches(e, "monhost") ||
+               edit_touches(e, "krbd");
+}
+
+/* A login that fails would replace the one with which the guests start. In a cluster, prove() has tried it. */
+static int check_new_login(Job *j, const Edit *e, const StorageConfig *s, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (e->kind != EDIT_UPDATE || e->is_forced || e->proof || !changes_login(e, s) || activate(j, s, &why) >= 0)
+                return 0;
+        return error_set(err, why.code, "%.400s; nothing was changed. --force skips this check", why.text);
+}
+
+/* This can only warn, because Proxmox VE's keyrings are written after storage.cfg. */
+static void try_guest_logins(Job *j, Edit *e)
+{
+        const StorageConfig *s = config_find(e->after, e->id);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = TEXTS("action", "try-logins");
+        StorageCall call = { .op = "act", .args = args, .fd = -1, .timeout_usec = ACTIVATE_TIMEOUT_USEC };
+
+        if (args && changes_login(e, s) && job_worker(j, s->type, s, &call, NULL, &why) < 0)
+                (void) strlist_adds(&e->defining.warnings, why.text);
+}
+
 /* --- the other nodes */
 
 /* These properties don't change which data a node reaches. A change of any other property might. */
@@ -475,6 +509,8 @@ static int check(Job *j, Edit *e, struct storaged_error *err)
                 r = activate(j, s, err);
         if (r >= 0 && has_plugin)
                 r = prove(j, e, s, err);
+        if (r >= 0 && has_plugin)
+                r = check_new_login(j, e, s, err);
         return r;
 }
 
@@ -590,6 +626,7 @@ static void finish(Job *j, Edit *e)
         if (e->kind == EDIT_UPDATE && e->secrets.n > 0) /* a plain cluster directory reports no changes below priv/ */
                 duties_notify(e->core, &(DutyEvent) { DUTY_ON_FILE });
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);
+        try_guest_logins(j, e);
         conclude(j, e, true);
 }
 

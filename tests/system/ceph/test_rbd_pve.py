@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """RBD storages on Proxmox VE's own Ceph cluster, whose guests look for the key in two files."""
+import base64
 import json
 import os
 import re
+import struct
 import sys
 from pathlib import Path
 
@@ -60,6 +62,29 @@ class OwnCluster(CephTest):
         self.d.pvesm("add", "rbd", "kube", "--pool", "rbd")
         self.d.pvesm("set", "kube", "--username", "kube", "--keyring", str(keyring))
         self.assert_guests_can_log_in("kube", "kube")
+
+    def test_the_login_of_qemu_is_tried(self):
+        """storaged has the storage's keyring, but ceph.conf does not lead QEMU to the user's."""
+        conf, keyring = self.pve / "ceph.conf", self.priv / "ceph.client.admin.keyring"
+        right = conf.read_text()
+        conf.write_text(right.replace("$cluster.$name", "missing"))
+        words = "Proxmox VE's QEMU can't log in"
+        self.assertIn(words, self.d.pvesm("add", "rbd", "kube", "--pool", "rbd", "--keyring", str(keyring)).err)
+        self.assertIn(words, self.d.pvesm("set", "kube", "--username", "admin").err)
+        wait_until(lambda: self.d.status("kube")["active"], "the storage is active")
+        self.assertIn(words, self.d.pvesm("doctor", check=False).out)
+        conf.write_text(right)
+        self.assertEqual(self.d.pvesm("set", "kube", "--username", "admin").err, "")
+        self.assertNotIn("GUEST_LOGIN_FAILS", self.d.pvesm("health", "kube", check=False).out)
+
+    def test_a_login_that_fails_replaces_none(self):
+        self.d.pvesm("add", "rbd", "kube", "--pool", "rbd")
+        self.cli_refused(self.d.pvesm("set", "kube", "--username", "nobody", check=False), text="nothing was changed")
+        key = base64.b64encode(struct.pack("<H8xH32x", 9, 32)).decode()
+        keyring = Path(self.tmp, "future.keyring")
+        keyring.write_text(f"[client.admin]\n\tkey = {key}\n", "utf-8")
+        self.cli_refused(self.d.pvesm("set", "kube", "--keyring", str(keyring), check=False), text="does not know the key type 9")
+        self.assert_guests_can_log_in("kube", "admin")
 
 
 if __name__ == "__main__":
