@@ -128,7 +128,7 @@ int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
         if (r < 0)
                 return r;
         d->disk.is_hole = disk_is_hole;
-        r = rbd_diff_iterate2(d->image, NULL, 0, d->disk.bytes, 1, 1, on_extent, d);
+        r = image_scan(d->store, d->image, NULL, d->disk.bytes, true, on_extent, d);
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 
@@ -150,10 +150,7 @@ int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
         if (r < 0)
                 return r;
         d->disk.is_hole = disk_is_hole;
-        for (uint64_t at = 0; r >= 0 && at < d->disk.bytes; at += WINDOW) {
-                ceph_watch_again(&d->store->cluster.watch);
-                r = rbd_diff_iterate2(d->image, since, at, MIN(WINDOW, d->disk.bytes - at), 1, 0, on_change, d);
-        }
+        r = image_scan(d->store, d->image, since, d->disk.bytes, false, on_change, d);
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 

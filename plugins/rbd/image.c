@@ -294,3 +294,19 @@ int image_list_trash(rados_ioctx_t io, rbd_trash_image_info_t **ret, size_t *ret
         *ret_n = n;
         return 0;
 }
+
+/*
+ * Without an object map, librbd asks for every object, but reports only those that exist. So the watch can't see the
+ * progress, and the timeout of each request limits the scan instead. Windows would not do: for each of them, Ceph 16
+ * scans the whole parent of a clone.
+ */
+int image_scan(RbdStore *s, rbd_image_t image, const char *since, uint64_t bytes, bool by_object,
+               int (*fn)(uint64_t offset, size_t n, int exists, void *userdata), void *userdata)
+{
+        int r;
+
+        ceph_watch_pause(&s->cluster.watch);
+        r = rbd_diff_iterate2(image, since, 0, bytes, true, by_object, fn, userdata);
+        ceph_watch_resume(&s->cluster.watch);
+        return r;
+}

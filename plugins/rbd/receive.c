@@ -448,7 +448,6 @@ static int compare_extent(uint64_t offset, size_t n, int exists, void *userdata)
                         c->differs = true;
                         return -EUCLEAN;
                 }
-                ceph_watch_again(&c->import->pipe.store->cluster.watch);
                 offset += k;
                 n -= k;
         }
@@ -471,7 +470,7 @@ static int is_as_at(Import *i, const char *base)
         if (r >= 0)
                 r = rbd_get_size(i->image, &now);
         if (r >= 0 && now == bytes)
-                r = rbd_diff_iterate2(i->image, base, 0, now, 1, 0, compare_extent, &c);
+                r = image_scan(s, i->image, base, now, false, compare_extent, &c);
         if (now != bytes || c.differs)
                 return error_set_param(i->err, -EBUSY, "base",
                                        "storage '%s': '%s' has changed since snapshot '%s': roll it back to that "

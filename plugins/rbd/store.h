@@ -58,6 +58,9 @@ int image_list_trash(rados_ioctx_t io, rbd_trash_image_info_t **ret, size_t *ret
 int image_exists(RbdStore *s, const char *name, STORAGED_ERR);
 /* Whether work on all of its objects takes too long for the worker that starts wait for. */
 bool image_is_large(RbdStore *s, const char *id);
+/* rbd_diff_iterate2() of the whole image and its parents. `fn` runs while the watch is paused. */
+int image_scan(RbdStore *s, rbd_image_t image, const char *since, uint64_t bytes, bool by_object,
+               int (*fn)(uint64_t offset, size_t n, int exists, void *userdata), void *userdata);
 /* -EBUSY if a client has it open; `err` contains its address. */
 int image_check_unused(RbdStore *s, rbd_image_t image, const char *name, const char *action, STORAGED_ERR);
 /* -EBUSY if any of its snapshots has clones; `err` names one. */
