@@ -9,14 +9,17 @@
  * Proxmox VE, whose requests have `reclaim`, waits only for a limited time, and its own code wipes in the background.
  * So its request ends after the first step, and wipe-leftovers.c does the other two.
  *
- * Likewise, the action `purge` of RBD deletes the data of a removed volume without the lock.
+ * Likewise, the action `purge` of RBD deletes the data of a removed volume without the lock. For Proxmox VE it is a
+ * task of its own.
  */
 #include "core/volume/volume-job.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "cluster/lock.h"
 #include "core/config/traits.h"
 #include "core/job/task.h"
+#include "core/storage/action.h"
 #include "core/volume/wipe-leftovers.h"
 #include "wire/json.h"
 
@@ -118,6 +121,21 @@ void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *e
                 wipe_leftovers_soon(j->core);
 }
 
+static void on_purge_begun(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err) /* the storage's health reports what is left */
+                log_warning("%s", err->text);
+}
+
+static void purge_in_background(const VolumeJob *j, const StorageConfig *s)
+{
+        const struct storaged_pair volume = { "volume", j->volname };
+
+        action_run(j->core, &(ActionCall) { s->type_name, "purge", j->storage, &volume, .n_args = 1 }, on_purge_begun,
+                   NULL);
+}
+
 bool volume_wipe_begin(VolumeJob *j)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -127,8 +145,11 @@ bool volume_wipe_begin(VolumeJob *j)
 
         if (!purges && (!removes_data(j) || !wipe_is_wanted(s)))
                 return false;
-        if (!purges && json_get_bool(j->args, "reclaim", false)) {
-                wipe_leftovers_soon(j->core);
+        if (json_get_bool(j->args, "reclaim", false)) {
+                if (purges)
+                        purge_in_background(j, s);
+                else
+                        wipe_leftovers_soon(j->core);
                 return false;
         }
         storage_touch(j->core, j->storage);
