@@ -47,9 +47,11 @@ enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t
                 return record->is_fence ? BLOCKLIST_FENCE : BLOCKLIST_TAKEOVER;
         /*
          * Up to 0.4.0, `pvesm fence` recorded only the address, in the record of fenced nodes. Such an entry is known
-         * by its length, and only `unfence` lifts it, for the addresses that this record names.
+         * by its length, and only `unfence` lifts it, for the addresses that this record names. Each later fence leaves
+         * a record here, so this guess is never made for one of those.
          */
-        if (end_s > now_s + BLOCKLIST_FENCE_S / 2 && end_s <= now_s + BLOCKLIST_FENCE_S + BLOCKLIST_TOLERANCE_S)
+        if (record->made_s == 0 && end_s > now_s + BLOCKLIST_FENCE_S / 2 &&
+            end_s <= now_s + BLOCKLIST_FENCE_S + BLOCKLIST_TOLERANCE_S)
                 return BLOCKLIST_FENCE;
         return BLOCKLIST_FOREIGN;
 }
@@ -199,8 +201,12 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, STORAGED
 
         if (r < 0)
                 return r;
-        if (entry.owner == BLOCKLIST_FOREIGN)
-                return rely_on_foreign_entry(c, address, &entry, err);
+        if (entry.owner != BLOCKLIST_ABSENT && entry.record.end_s == 0) {
+                r = rely_on_foreign_entry(c, address, &entry, err);
+                if (r >= 0 && is_fence) /* a record that names no entry */
+                        note_entry(c, address, &(BlocklistRecord) { .made_s = time(NULL) });
+                return r;
+        }
         if (entry.owner == BLOCKLIST_ABSENT) {
                 const int64_t now_s = time(NULL);
 

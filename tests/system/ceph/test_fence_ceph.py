@@ -81,10 +81,11 @@ class Pool(Base):
             add(0.1)
             refusal = self.n1.pvesm("fence", "n2", check=False)
             self.assertIn("Ceph does not prolong an entry", refusal.out + refusal.err)
-            add(7)
-            self.n1.pvesm("fence", "n2")
-            self.n1.pvesm("unfence", "n2", "--force")
-            self.assertEqual(days_left(), 7)
+            for days in 3650, 7:  # the first is as long as a fence
+                add(days)
+                self.n1.pvesm("fence", "n2")
+                self.n1.pvesm("unfence", "n2", "--force")
+                self.assertEqual(days_left(), days)
         with self.subTest("a later one stays"):
             self.mon("osd blocklist", blocklistop="rm", addr=ENTRY)
             self.n1.pvesm("fence", "n2")

@@ -262,6 +262,8 @@ static void only_a_recorded_entry_is_ours(void **state)
         assert_int_equal(blocklist_find_owner(&takeover, takeover.end_s + 2, now), BLOCKLIST_TAKEOVER);
         assert_int_equal(blocklist_find_owner(&fence, fence.end_s, now), BLOCKLIST_FENCE);
         assert_int_equal(blocklist_find_owner(&none, now + 9 * year, now), BLOCKLIST_FENCE); /* made by 0.4.0 */
+        assert_int_equal(blocklist_find_owner(&(BlocklistRecord) { .made_s = now }, now + 9 * year, now),
+                         BLOCKLIST_FOREIGN);
 }
 
 static void key_of_a_user(void **state)
