@@ -441,6 +441,10 @@ static int cephstore_act(const struct storaged_host *host, void *self, const cha
 
         if (str_eq(action, "fence-try"))
                 return answer_trial(s, &call, err);
+        if (storaged_config_get_bool(args, "keep-ceph") && str_eq(s->fs.cluster.user, "admin"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storage '%s' uses client.admin, which can't be limited: give it a user of its own",
+                                 s->fs.cluster.storage);
         if (storaged_config_get_bool(args, "keep-ceph"))
                 return error_set(err, -EOPNOTSUPP,
                                  "a node that keeps a pool of the Ceph cluster can't be cut off from its "

@@ -205,6 +205,12 @@ static int look_metadata(Admin *a, json_object **ret, STORAGED_ERR)
         return r;
 }
 
+/* {KIND: {HOST: [ID, …]}}. Unlike the metadata of all kinds, the caps of a storage's user allow this. */
+static int look_hosts(Admin *a, json_object **ret, STORAGED_ERR)
+{
+        return ceph_mon(&a->cluster, ret, err, "node ls", NULL);
+}
+
 /* --- pools, file systems, rules */
 
 static int look_pool(Admin *a, json_object **ret, STORAGED_ERR)
@@ -415,6 +421,7 @@ static const struct {
         { "cmd-safety", look_safety },
         { "flags", look_flags },
         { "fs", look_fs },
+        { "hosts", look_hosts },
         { "log", look_log },
         { "mds", look_mds },
         { "metadata", look_metadata },

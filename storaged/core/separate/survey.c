@@ -5,6 +5,7 @@
  */
 #include <sys/param.h>
 
+#include "core/ceph/daemons.h"
 #include "core/guest/ceph-login.h"
 #include "core/guest/inventory.h"
 #include "core/job/record.h"
@@ -332,21 +333,18 @@ static int add_guest(SeparatePlan *plan, const Guest *g)
 }
 
 /* They would stay part of the old cluster's Ceph, and blocklisting the node would hit them. */
-static int check_ceph_daemons(Survey *v)
+static int check_ceph_daemons(Job *j, Survey *v, const SeparateStorages *storages, struct storaged_error *err)
 {
-        static const char *const kinds[] = { "mon", "mgr", "mds", "osd" };
+        AUTO(strlist_deinit) StrList daemons = STRLIST_INIT;
 
-        for (size_t i = 0; i < ELEMENTSOF(kinds); i++) {
-                AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-                AUTO(freep) char *path = NULL;
-
-                if (str_printf(&path, "%s/var/lib/ceph/%s", v->core->paths.root, kinds[i]) < 0)
-                        return -ENOMEM;
-                if (fs_list_dir(path, &names) >= 0 && names.n > 0)
-                        finding_add(&v->plan, FINDING_CEPH_DAEMON, "node '%s' has the Ceph daemon %s/%s", v->core->node,
-                                    path, names.items[0]);
-        }
-        return 0;
+        VEC_EACH (s, storages)
+                if (job_ceph_daemons_ask(j, s->id, &daemons, err) < 0)
+                        finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", s->id, err->text);
+        if (daemons.n == 0 && ceph_daemons_find_installed(v->core->paths.root, &daemons) < 0)
+                return error_oom(err);
+        VEC_EACH (name, &daemons)
+                finding_add(&v->plan, FINDING_CEPH_DAEMON, "node '%s' has the Ceph daemon %s", v->core->node, *name);
+        return job_check_stop(j, err);
 }
 
 static int add_node(Survey *v)
@@ -362,7 +360,7 @@ static int add_node(Survey *v)
                         finding_set_remedy(&v->plan, "remove vmstatestorage from its configuration");
                 }
         }
-        return str_set(&v->plan.node, v->core->node) ?: check_ceph_daemons(v);
+        return str_set(&v->plan.node, v->core->node);
 }
 
 /* The trial of the target reports a type that this node lacks. */
@@ -387,6 +385,8 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
         if (r >= 0 && add_node(&v) < 0)
                 r = error_oom(err);
+        if (r >= 0)
+                r = check_ceph_daemons(j, &v, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 v.storage = storages.items[i].id;
                 r = add_storage(j, &v, err);

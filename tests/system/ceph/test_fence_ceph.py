@@ -163,6 +163,11 @@ class FileSystem(Base):
     CEPH = {"mds": 1}
     POOLS = ()
 
+    def test_nobody_is_advised_to_limit_the_administrator(self):
+        self.n1.pvesm("add", "cephfs", "files", "--monhost", self.ADDRESSES[0], "--disable", "1")
+        reply = self.n1.request("POST", "/nodes/localhost/fence-step", dict(storage="files", action="fence", params='{"keep-ceph": "1"}'))
+        self.assertIn("give it a user of its own", self.fails(reply))
+
     def test_file_system_is_fenced(self):
         os.makedirs(f"{self.n1.root}/etc/pve/priv/ceph", exist_ok=True)
         keyring = self.new_key("files", mon="allow r", mds="allow rw", osd="allow rw tag cephfs data=cephfs")

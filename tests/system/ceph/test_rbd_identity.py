@@ -5,8 +5,10 @@
 Each node runs in the network namespace of a Ceph cluster of its own, which is on its loopback; between them are Corosync and
 storaged's own requests. The user and its key are the same in both clusters: nothing but their identity tells them apart.
 """
+import ctypes
 import os
 import shutil
+import socket
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -16,6 +18,7 @@ from ceph import PRELUDE, Lab, ceph
 from cluster import ClusterTest, Node, cluster_is_possible
 from harness import REPO, main, run, wait_until
 
+CLONE_NEWUTS = 0x04000000
 IMPORT = """
 with open('/share/ceph/import') as f:
     r, _, text = cluster.mon_command(json.dumps({'prefix': 'auth import'}), f.read().encode())
@@ -47,6 +50,8 @@ class TwoClusters(ClusterTest):
     quorum = "    two_node: 1"
 
     def setUp(self):
+        self.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWUTS), 0)
+        socket.sethostname("n2.example")  # as Ceph's daemons report it
         self.labs = []
         self.addCleanup(self.end_labs)
         for pools in (["vms"], ["other", "vms"]):  # of one name, and not even of one number
@@ -55,6 +60,7 @@ class TwoClusters(ClusterTest):
             self.labs.append(lab)
             seconds, state = ceph.up(lab, addresses=ceph.LOOPBACK, pools=pools)
             print(f"      Ceph in {seconds:.1f} s: {state}", flush=True)
+        socket.sethostname("test")  # or Corosync takes both nodes for n2
         super().setUp()
         self.keyring = os.path.join(self.tmp, "both.keyring")
         key = ceph.command(self.labs[0], {"prefix": "auth get-key", "entity": "client.admin"})[0]
@@ -141,6 +147,19 @@ class TwoClusters(ClusterTest):
             rows = {(r["node"], r["storage"]): r.get("identity") for n in self.nodes for r in n.d.get("/cluster/storages")}
             return "differs" in (rows.get(("n1", "vms")), rows.get(("n2", "vms")))
         wait_until(differs, "somebody finds out that they differ", 60, 0.2)
+
+    def test_a_separation_asks_ceph_for_its_daemons(self):
+        def daemons(n):
+            """The node's own part of the plan. The other parts need clusterfs."""
+            plan = n.d.post(f"/nodes/{n.name}/separate", work="survey", args="{}")
+            return [str(blocker) for blocker in plan["blockers"] if blocker["code"] == "CEPH_DAEMON"]
+        n1, n2 = self.start_all()
+        for n, m in (n1, n2), (n2, n1):
+            wait_until(lambda n=n, m=m: n.d.request("GET", f"/nodes/{m.name}/workers").status == 200, f"{n.name} can ask {m.name}")
+        self.add(n1, "--force")
+        wait_until(lambda: "vms" in str(n2.d.get("/storage")), "n2 has the storage")
+        self.assertRegex(" ".join(daemons(n2)), r"mon\.a.*osd\.0")
+        self.assertEqual(daemons(n1), [])
 
 
 if __name__ == "__main__":

@@ -107,6 +107,8 @@ class Plan(SeparateTest):
             self.assertEqual(self.plan()["replication"], ["local: 101-0", "local: 200-0"])
         with self.file(self.node.path("var/lib/ceph/osd/ceph-4"), ""):
             self.blocks("CEPH_DAEMON", "ceph-4")
+        with self.file(self.node.path("var/lib/ceph/3f6a1c2e-8d54-11ef-9a77-525400123456/mgr.n3.qxlhzd"), ""):
+            self.blocks("CEPH_DAEMON", "mgr.n3.qxlhzd")
         self.assertFalse(os.path.exists("/dev/watchdog99"))
         with self.file("storage.cfg", "\nnfs: filer\n\tserver 10.77.0.1\n\texport /vm\n\tpath /mnt/pve/filer\n\tdisable\n"):
             with self.file("cluster.cfg", "watchdog: /dev/watchdog99\nfencing: auto\n"):

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The Ceph daemons on this node. Both functions append names that `ret` does not have yet. */
+#include "base/str.h"
+#include "core/job/job.h"
+
+/* Asks the Ceph cluster of that storage. A storage of another type has none. */
+int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct storaged_error *err);
+/* Looks at their directories, which also finds the daemons of a cluster that no storage uses. 0 or -ENOMEM. */
+int ceph_daemons_find_installed(const char *root, StrList *ret);
