@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "wire/secret-name.h"
 #include "wire/volname.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -30,6 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 return 0;
         name = strndup((const char *) data + 1, size - 1);
         assert(name);
+        if (secret_name_get_storage(name, id))
+                assert(!strchr(id, '/') && secret_name_is_of(name, id));
         if (volid_split(name, id, &volname, &err) == 0)
                 assert(storage_id_is_valid(id, strlen(id)) && volname[0] != '\0' && volname[-1] == ':');
         if (volname_parse((enum storaged_naming)(data[0] % 10), name, &v, &err) == 0) {

@@ -6,6 +6,7 @@
 #include "base/fault.h"
 #include "base/macro.h"
 #include "core/job/helper.h"
+#include "core/nodes/releases.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
@@ -74,6 +75,8 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest) < 0) ||
             json_add(all, "args", json_object_get(call.args)) < 0 ||
             (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
+                return error_oom(err);
+        if (agent == AGENT_LIBVIRT && json_add_bool01(all, "has-older-nodes", releases_find_older(c) != NULL) < 0)
                 return error_oom(err);
         call.label = programs[agent];
         call.step = step ?: "looking for guests";

@@ -13,6 +13,7 @@
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/secret-name.h"
 
 #define SECRET_XML_MAX 65536
 #define PROVIDE_USEC (10 * USEC_PER_SEC)
@@ -111,13 +112,13 @@ static bool has_value(const StrList *files, const char *definition)
 }
 
 /* Reads libvirt's files, so that an ordinary start does not call libvirtd back from its hook. */
-static bool has_secret(const Core *c, const char *storage)
+static bool has_secret(const Core *c, const char *usage)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep) char *dir = NULL, *name = NULL;
 
         if (str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) < 0 ||
-            str_printf(&name, "<name>storaged-%s<", storage) < 0 || fs_list_dir(dir, &files) < 0)
+            str_printf(&name, "<name>%s<", usage) < 0 || fs_list_dir(dir, &files) < 0)
                 return false;
         VEC_EACH (file, &files) {
                 AUTO(freep) char *path = NULL, *xml = NULL;
@@ -129,25 +130,31 @@ static bool has_secret(const Core *c, const char *storage)
         return false;
 }
 
-int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
+static int provide(Job *j, const char *user, const char *usage, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
+        AUTO(freep) char *keyring = NULL;
+        AUTO_JSON *args = NULL;
+        char id[STORAGE_ID_MAX];
+        const StorageConfig *s = secret_name_get_storage(usage, id) ? config_find(c->config, id) : NULL;
+
+        if (!has_login(c, s) || has_secret(c, usage))
+                return 0;
+        if (secret_path(&c->paths, s->type_name, id, "keyring", &keyring) >= 0)
+                args = TEXTS("name", usage, "keyring", keyring, "user", user);
+        return args ? job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err) : error_oom(err);
+}
+
+/* libvirt has written that XML, so its form is known. */
+int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err)
+{
         int r = 0;
 
-        for (const char *at = xml; r >= 0 && (at = strstr(at, "usage='storaged-"));) {
-                AUTO(freep) char *id = NULL, *keyring = NULL;
-                AUTO_JSON *args = NULL;
-                const StorageConfig *s;
+        for (const char *at = xml; r >= 0 && (at = strstr(at, "<auth ")); at++) {
+                char user[256], usage[512];
 
-                at = strchr(at, '-') + 1;
-                id = strndup(at, strcspn(at, "'"));
-                s = id ? config_find(c->config, id) : NULL;
-                if (!has_login(c, s) || has_secret(c, id))
-                        continue;
-                if (secret_path(&c->paths, s->type_name, id, "keyring", &keyring) >= 0)
-                        args = TEXTS("storage", id, "keyring", keyring, "user",
-                                     storage_config_get(s, "username") ?: "admin");
-                r = args ? job_libvirt_within(j, PROVIDE_USEC, "ceph-provide", args, NULL, err) : error_oom(err);
+                if (sscanf(at, "<auth username='%255[^']'> <secret type='ceph' usage='%511[^']", user, usage) == 2)
+                        r = provide(j, user, usage, err);
         }
         return r;
 }

@@ -35,6 +35,17 @@ bool releases_are_announced(const Core *c)
         return true;
 }
 
+const char *releases_find_older(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !json_get_bool(json_get(c->node_records, m->name), "volume-types", false))
+                        return m->name;
+        return NULL;
+}
+
 int release_check(const Core *c, const char *node, struct storaged_error *err)
 {
         const char *version = json_get_string(old_versions, node);

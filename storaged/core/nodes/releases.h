@@ -20,6 +20,8 @@ bool release_is_too_old(const char *version);
 bool release_is_announced(const Core *c, const char *node);
 /* Whether all other members are announced, including those that are offline. */
 bool releases_are_announced(const Core *c);
+/* A member that has last run a release before this one, or none yet; else NULL. */
+const char *releases_find_older(const Core *c);
 
 /* -EOPNOTSUPP, with the way to upgrade it, if the node was too old when it was last asked. `err` may be NULL. */
 int release_check(const Core *c, const char *node, struct storaged_error *err);

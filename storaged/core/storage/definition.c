@@ -24,6 +24,7 @@
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"
+#include "core/nodes/releases.h"
 #include "core/storage/discard.h"
 #include "core/storage/draining.h"
 #include "core/storage/group.h"
@@ -153,26 +154,19 @@ static int check_volume_types(const Edit *e, struct storaged_error *err)
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
         const StorageConfig *s = config_find(e->after, e->id);
         const char *content = s && pairs_get(&e->pairs, "content") ? storage_config_get(s, "content") : NULL;
-        const Member *members;
+        const char *older = releases_find_older(e->core);
         bool has_volume_type = false;
-        size_t n = 0;
 
         if (content && strlist_split(&words, content, ",") < 0)
                 return error_oom(err);
         for (size_t i = 0; i < words.n; i++)
                 has_volume_type |= content_is_volume_type(words.items[i]);
-        if (!has_volume_type)
+        if (!has_volume_type || !older)
                 return 0;
-
-        members = membership_get_members(e->core->members, &n);
-        for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && !json_get_bool(json_get(e->core->node_records, m->name), "volume-types", false))
-                        return error_set_param(
-                                err, -EOPNOTSUPP, "content",
-                                "node '%s' does not know the content '%s': upgrade storaged there, or use "
-                                "images and rootdir",
-                                m->name, content);
-        return 0;
+        return error_set_param(err, -EOPNOTSUPP, "content",
+                               "node '%s' does not know the content '%s': upgrade storaged there, or use "
+                               "images and rootdir",
+                               older, content);
 }
 
 static int make_text(Edit *e, struct storaged_error *err)

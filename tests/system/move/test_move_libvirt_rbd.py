@@ -150,6 +150,24 @@ class Rbd(WithLibvirt, CephTest):
         self.virsh("start", "web")
         self.domain_runs_on(volid)
 
+    def test_a_guest_keeps_its_secret_when_the_user_changes(self):
+        self.add_rbd()
+        self.power_off(self.boot(self.volid))
+        volid = self.move(self.volid, "kube", delete=1)
+        file = pathlib.Path(self.tmp, "file")
+        file.write_text(self.stored().replace("storaged-kube@admin", "storaged-kube"))  # as 0.4.0 named it
+        self.virsh("define", str(file))
+        for old, new in ("admin", "second"), ("second", "third"):
+            self.virsh("start", "web")
+            file.write_text(self.new_key(new, mon="profile rbd", osd="profile rbd"))
+            self.d.pvesm("set", "kube", "--username", new, "--keyring", str(file))
+            wait_until(lambda: f"storaged-kube@{new}" in self.stored(), "the definition has the new user", 60)
+            self.virsh("managedsave", "web")
+            self.virsh("start", "web")
+            self.assertIn(f"username='{old}'", self.virsh("dumpxml", "web"))
+            self.domain_runs_on(volid)
+            self.virsh("destroy", "web")
+
 
 if __name__ == "__main__":
     main()

@@ -105,7 +105,7 @@ class WithLibvirt(SeparateTest):
         file, libvirtd = Path(self.tmp, "secret.xml"), self.libvirtds[self.node]
         with open(self.first.d.config, "a", encoding="ascii") as f:
             f.writelines(f"\nrbd: {name}\n\tmonhost 10.77.0.1\n\tpool {name}\n\tnodes n1\n\tdisable\n" for name in ("pool", "lent"))
-        for usage in "storaged-pool", "storaged-lent", "site":
+        for usage in "storaged-pool", "storaged-pool@vms", "storaged-lent", "site":
             file.write_text(f"<secret private='yes'><usage type='ceph'><name>{usage}</name></usage></secret>")
             libvirtd.virsh("secret-define", str(file))
         file.write_text("<disk type='network'><source protocol='rbd' name='own/data'><host name='10.77.0.1'/></source><target dev='vdb'/>"

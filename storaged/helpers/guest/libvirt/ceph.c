@@ -7,6 +7,7 @@
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/qemu-args.h"
+#include "wire/secret-name.h"
 
 static bool is_readable(const char *path, uint64_t uid, uint64_t gid)
 {
@@ -56,25 +57,32 @@ static void describe_login(const xmlNode *source, const xmlNode *auth, StrBuf *t
                 strbuf_addf(to, " %s:%s", xml_get(host, "name") ?: "", xml_get(host, "port") ?: "");
 }
 
+/* The login that a storage has now. */
+typedef struct Login {
+        const char *storage, *user, *secret;
+        const char *monitors; /* or NULL */
+} Login;
+
 /* 1: it has changed. `disk` may also be a <backingStore>. */
-static int renew_disk(xmlNode *disk, const char *usage, json_object *options)
+static int renew_disk(xmlNode *disk, const Login *login)
 {
         AUTO(strbuf_deinit) StrBuf before = STRBUF_INIT, after = STRBUF_INIT;
         xmlNode *source = xml_child(disk, "source"), *auth = xml_child(source, "auth") ?: xml_child(disk, "auth");
-        const char *monitors = json_get_string(options, "mon_host");
+        xmlNode *secret = xml_child(auth, "secret");
 
-        if (!source || !str_eq(xml_get(xml_child(auth, "secret"), "usage"), usage))
+        if (!source || !secret_name_is_of(xml_get(secret, "usage"), login->storage))
                 return 0;
         describe_login(source, auth, &before);
-        if (!xml_set(auth, "username", json_get_string(options, "id")) ||
-            (monitors && disk_xml_set_monitors(source, monitors) < 0))
+        if (!str_eq(xml_get(auth, "username"), login->user) &&
+            (!xml_set(auth, "username", login->user) || !xml_set(secret, "usage", login->secret)))
+                return -ENOMEM;
+        if (login->monitors && disk_xml_set_monitors(source, login->monitors) < 0)
                 return -ENOMEM;
         describe_login(source, auth, &after);
         return strbuf_error(&before) ?: strbuf_error(&after) ?: !str_eq(before.data, after.data);
 }
 
-static int renew_domain(virDomain *domain, const char *usage, json_object *options, json_object *changed,
-                        struct storaged_error *err)
+static int renew_domain(virDomain *domain, const Login *login, json_object *changed, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
@@ -82,7 +90,7 @@ static int renew_domain(virDomain *domain, const char *usage, json_object *optio
 
         DISK_EACH (disk, doc)
                 for (xmlNode *layer = disk; r >= 0 && layer; layer = xml_child(layer, "backingStore")) {
-                        r = renew_disk(layer, usage, options);
+                        r = renew_disk(layer, login);
                         is_changed |= r > 0;
                 }
         if (r < 0 || !is_changed)
@@ -96,21 +104,26 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
         AUTO(freep) virDomain **domains = NULL;
         AUTO(freep) char *usage = NULL;
         AUTO_JSON *file = NULL;
-        int n, r = qemu_file_parse(json_get_string(args, "path"), &file)
-                           ?: str_printf(&usage, "storaged-%s", json_get_string(args, "storage"));
+        int n, r = qemu_file_parse(json_get_string(args, "path"), &file);
         json_object *options = json_get(file, "options");
         const char *keyring = json_get_string(options, "keyring");
+        Login login = { json_get_string(args, "storage"), json_get_string(options, "id"),
+                        .monitors = json_get_string(options, "mon_host") };
 
         *ret = json_object_new_array();
-        if (r < 0 || !keyring || !secret_has_ceph_key(connection, usage))
+        if (r < 0 || !keyring)
                 return r;
-        r = secret_store_ceph_key(connection, usage, keyring, json_get_string(options, "id"), err);
+        r = secrets_renew(connection, login.storage, keyring, login.user, err);
+        if (r <= 0)
+                return r;
+        login.secret = usage = secret_choose_name(login.storage, login.user);
+        r = usage ? secret_store_ceph_key(connection, usage, keyring, login.user, err) : -ENOMEM;
         if (r < 0)
                 return r;
         n = virConnectListAllDomains(connection, &domains, VIR_CONNECT_LIST_DOMAINS_PERSISTENT);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
-                int result = renew_domain(domain, usage, options, *ret, err);
+                int result = renew_domain(domain, &login, *ret, err);
 
                 if (result < 0)
                         r = result;
@@ -120,9 +133,6 @@ int ceph_renew_storage(virConnect *connection, json_object *args, json_object **
 
 int ceph_provide_secret(virConnect *connection, json_object *args, struct storaged_error *err)
 {
-        AUTO(freep) char *usage = NULL;
-
-        return str_printf(&usage, "storaged-%s", json_get_string(args, "storage"))
-                       ?: secret_store_ceph_key(connection, usage, json_get_string(args, "keyring"),
-                                                json_get_string(args, "user"), err);
+        return secret_store_ceph_key(connection, json_get_string(args, "name"), json_get_string(args, "keyring"),
+                                     json_get_string(args, "user"), err);
 }

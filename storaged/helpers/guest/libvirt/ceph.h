@@ -5,7 +5,7 @@
 
 /* -EOPNOTSUPP: a guest could not open its volumes. */
 int ceph_check_storage(virConnect *connection, json_object *args, struct storaged_error *err);
-/* Updates its secret, if libvirt has that, and the disks that use the secret. Answers the names of changed guests. */
+/* Updates its secrets, if libvirt has any, and the stored disks that use them. Answers the names of changed guests. */
 int ceph_renew_storage(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
-/* Defines its secret. `args`: {"storage", "keyring", "user"}. It touches no domain, so the hook may wait for it. */
+/* Defines a secret. `args`: {"name", "keyring", "user"}. It touches no domain, so the hook may wait for it. */
 int ceph_provide_secret(virConnect *connection, json_object *args, struct storaged_error *err);

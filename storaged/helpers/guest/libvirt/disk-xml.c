@@ -157,6 +157,8 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
         json_object *options = json_get(file, "options");
         const char *conf = json_get_string(options, "conf"), *keyring = json_get_string(options, "keyring");
         const char *volid = json_get_string(target, "to") ?: "";
+        const char *user = json_get_string(options, "id") ?: "admin";
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
         xmlNode *auth, *secret;
 
         if (r < 0 || disk_xml_set_monitors(source, json_get_string(options, "mon_host")) < 0 ||
@@ -168,11 +170,11 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
                 return 0;
         auth = xml_add(source, "auth");
         secret = xml_add(auth, "secret");
-        if (str_printf(&usage, "storaged-%.*s", (int) strcspn(volid, ":"), volid) < 0 ||
-            !xml_set(auth, "username", json_get_string(options, "id") ?: "admin") || !xml_set(secret, "type", "ceph") ||
+        usage = storage ? secret_choose_name(storage, user) : NULL;
+        if (!usage || !xml_set(auth, "username", user) || !xml_set(secret, "type", "ceph") ||
             !xml_set(secret, "usage", usage))
                 return -ENOMEM;
-        return secret_store_ceph_key(connection, usage, keyring, xml_get(auth, "username"), err);
+        return secret_store_ceph_key(connection, usage, keyring, user, err);
 }
 
 static bool add_slice(xmlNode *source, json_object *size)

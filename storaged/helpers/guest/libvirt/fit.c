@@ -90,8 +90,15 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
 
         if (r < 0)
                 return r;
+        r = secrets_follow_definition(domain, doc, err);
+        if (r < 0)
+                return r;
+        if (r > 0) {
+                free(text);
+                text = xml_to_text(doc);
+        }
         *ret = json_object_new_object();
-        r = json_add_string(*ret, "xml", text);
+        r = text ? json_add_string(*ret, "xml", text) : -ENOMEM;
         if (r < 0 || !xml_get(root, "id"))
                 return r;
         r = json_add_uint(*ret, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);

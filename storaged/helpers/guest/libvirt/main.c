@@ -187,6 +187,7 @@ static int connect_and_run(const char *op, json_object *call, json_object **ret,
 
         if (!connection)
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
+        secrets_share_names(json_get_bool(call, "has-older-nodes", false));
         r = run_connected(connection, op, call, ret, err);
         /* Asking for a job changes nothing, so it may count as never sent. */
         if (r < 0 && str_eq(op, "job") && virConnectIsAlive(connection) != 1)

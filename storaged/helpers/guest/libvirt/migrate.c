@@ -15,6 +15,7 @@
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
+#include "helpers/guest/libvirt/secret.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -64,12 +65,19 @@ static int add_param(const char *name, const char *value)
         return value ? virTypedParamsAddString(&call.params, &call.n_params, &call.max_params, name, value) : 0;
 }
 
-/* The mirror sends preallocated clusters as data, which would fill a sparse file. */
+/*
+ * The guest's XML for the target. *ret stays NULL if it needs no change. The mirror sends preallocated clusters as
+ * data, which would fill a sparse file.
+ */
 static int describe_for_target(virDomain *domain, json_object *disks, char **ret, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int r = domain_read_xml(domain, VIR_DOMAIN_XML_SECURE | VIR_DOMAIN_XML_MIGRATABLE, &doc, err);
 
+        if (r >= 0)
+                r = secrets_follow_definition(domain, doc, err);
+        if (r < 0 || (r == 0 && json_count_rows(disks) == 0))
+                return r;
         DISK_EACH (disk, doc) {
                 json_object *row = json_find_row(disks, "slot", xml_get(xml_child(disk, "target"), "dev") ?: "");
                 xmlNode *driver = xml_child(disk, "driver"), *source = xml_child(disk, "source");
@@ -85,7 +93,8 @@ static int describe_for_target(virDomain *domain, json_object *disks, char **ret
                      (!str_eq(xml_get(driver, "detect_zeroes"), "unmap") && !xml_set(driver, "detect_zeroes", "on"))))
                         return error_oom(err);
         }
-        return r < 0 || (*ret = xml_to_text(doc)) ? r : error_oom(err);
+        *ret = xml_to_text(doc);
+        return *ret ? 0 : error_oom(err);
 }
 
 /* Both nodes' libvirt must know that parameter. It needs a target that reads as zeroes, as a new file does. */
@@ -105,9 +114,12 @@ static int add_disks(virDomain *domain, json_object *args, struct storaged_error
 
         if (r < 0)
                 return r;
+        if (add_param(VIR_MIGRATE_PARAM_DEST_XML, xml) < 0)
+                return error_oom(err);
+        if (json_count_rows(json_get(args, "disks")) == 0)
+                return 0;
         call.more_flags = VIR_MIGRATE_NON_SHARED_DISK;
-        r = add_param(VIR_MIGRATE_PARAM_DEST_XML, xml)
-                    ?: add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri"));
+        r = add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri"));
         JSON_EACH (disk, json_get(args, "disks")) {
                 r = r ?: add_param(VIR_MIGRATE_PARAM_MIGRATE_DISKS, json_get_string(disk, "slot"));
                 if (r >= 0 && can_skip_zeroes(domain, args, disk))
@@ -120,7 +132,7 @@ static int begin(virDomain *domain, json_object *args, struct storaged_error *er
 {
         if (call.state)
                 return error_set(err, -EBUSY, "this process has already begun a migration");
-        if (json_count_rows(json_get(args, "disks")) > 0 && add_disks(domain, args, err) < 0)
+        if (add_disks(domain, args, err) < 0)
                 return err->code;
         if (str_set(&call.uri, json_get_string(args, "uri")) < 0 ||
             add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||

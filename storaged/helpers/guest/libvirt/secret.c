@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's QEMU can't read our keyrings: it gets the key from one of libvirt's secrets. */
+/*
+ * libvirt's QEMU can't read our keyrings: it gets the key from one of libvirt's secrets. A running or saved guest keeps
+ * the user that it was started with, so each user has a secret. The description of a secret names its user.
+ */
 #include "helpers/guest/libvirt/secret.h"
 
 #include <libvirt/virterror.h>
+#include <libxml/parser.h>
 #include <nettle/base64.h>
 
 #include "base/fs.h"
+#include "base/macro.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
+#include "wire/secret-name.h"
 
 #define KEYRING_MAX 65536
 #define KEY_MAX 256
-#define ID_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
 DEFINE_CLEANUP(virSecret *, virSecretFree)
 
@@ -33,32 +38,103 @@ static int read_key(const char *keyring, const char *user, uint8_t ret[static KE
         return r < 0 ? r : -ENOKEY;
 }
 
-bool secret_has_ceph_key(virConnect *connection, const char *usage)
-{
-        AUTO(virSecretFreep) virSecret *secret = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+static bool are_names_shared;
 
-        return secret != NULL;
+void secrets_share_names(bool is_shared)
+{
+        are_names_shared = is_shared;
+}
+
+char *secret_choose_name(const char *storage, const char *user)
+{
+        return secret_name_make(storage, are_names_shared ? NULL : user);
+}
+
+/* Defines the secret, or replaces the description of `old`. */
+static virSecret *define_secret(virConnect *connection, virSecret *old, const char *usage, const char *user)
+{
+        AUTO(xmlFreeDocp)
+        xmlDoc *doc = xmlReadDoc(BAD_CAST "<secret private='yes'><usage type='ceph'/></secret>", NULL, NULL, 0);
+        xmlNode *root = xmlDocGetRootElement(doc);
+        char uuid[VIR_UUID_STRING_BUFLEN];
+        AUTO(freep) char *xml = NULL;
+
+        if (old &&
+            (virSecretGetUUIDString(old, uuid) < 0 || !xmlNewTextChild(root, NULL, BAD_CAST "uuid", BAD_CAST uuid)))
+                return NULL;
+        if (!xmlNewTextChild(xml_child(root, "usage"), NULL, BAD_CAST "name", BAD_CAST usage) ||
+            !xmlNewTextChild(root, NULL, BAD_CAST "description", BAD_CAST user))
+                return NULL;
+        xml = xml_to_text(doc);
+        return xml ? virSecretDefineXML(connection, xml, 0) : NULL;
 }
 
 int secret_store_ceph_key(virConnect *connection, const char *usage, const char *keyring, const char *user,
                           struct storaged_error *err)
 {
-        AUTO(virSecretFreep) virSecret *secret = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
-        AUTO(freep) char *xml = NULL;
+        AUTO(virSecretFreep) virSecret *old = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
+        AUTO(virSecretFreep) virSecret *secret = NULL;
         uint8_t key[KEY_MAX];
         size_t len = sizeof(key);
         int r = read_key(keyring, user, key, &len);
 
-        if (r >= 0)
-                r = str_printf(&xml, "<secret private='yes'><usage type='ceph'><name>%s</name></usage></secret>",
-                               usage);
         if (r < 0)
                 return error_set(err, r, "can't read the key of client.%s from %s: %s", user, keyring, strerror(-r));
-        if (!secret)
-                secret = virSecretDefineXML(connection, xml, 0);
+        secret = define_secret(connection, old, usage, user);
         if (!secret || virSecretSetValue(secret, key, len, 0) < 0)
                 return error_set(err, -EIO, "libvirt can't store the secret '%s': %s", usage, virGetLastErrorMessage());
         return 0;
+}
+
+typedef struct Secrets {
+        virSecret **items;
+        size_t n;
+} Secrets;
+
+static void secrets_deinit(Secrets *secrets)
+{
+        for (size_t i = 0; i < secrets->n; i++)
+                (void) virSecretFree(secrets->items[i]);
+        free(secrets->items);
+}
+
+static int list_secrets_of(virConnect *connection, const char *storage, Secrets *ret, struct storaged_error *err)
+{
+        int n = virConnectListAllSecrets(connection, &ret->items, 0);
+
+        for (int i = 0; i < n; i++) {
+                virSecret *secret = ret->items[i];
+
+                if (virSecretGetUsageType(secret) == VIR_SECRET_USAGE_TYPE_CEPH &&
+                    secret_name_is_of(virSecretGetUsageID(secret), storage))
+                        ret->items[ret->n++] = secret;
+                else
+                        (void) virSecretFree(secret);
+        }
+        return n < 0 ? domain_fail("list its secrets", err) : 0;
+}
+
+/* A secret of 0.4.0 has no description. It has the key of the user that the storage has when 0.5.0 first starts. */
+static bool belongs_to(virSecret *secret, const char *user)
+{
+        AUTO(freep) char *text = virSecretGetXMLDesc(secret, 0);
+        AUTO(xmlFreeDocp) xmlDoc *doc = text ? xmlReadDoc(BAD_CAST text, NULL, "UTF-8", XML_PARSE_NONET) : NULL;
+        AUTO(freep) char *owner = (char *) xmlNodeGetContent(xml_child(xmlDocGetRootElement(doc), "description"));
+
+        return doc && (!owner || str_eq(owner, user));
+}
+
+int secrets_renew(virConnect *connection, const char *storage, const char *keyring, const char *user,
+                  struct storaged_error *err)
+{
+        AUTO(secrets_deinit) Secrets secrets = { 0 };
+        int r = list_secrets_of(connection, storage, &secrets, err);
+
+        for (size_t i = 0; r >= 0 && i < secrets.n; i++)
+                if (belongs_to(secrets.items[i], user))
+                        r = secret_store_ceph_key(connection, virSecretGetUsageID(secrets.items[i]), keyring, user,
+                                                  err);
+        return r < 0 ? r : (int) secrets.n;
 }
 
 /* The next <secret> in document order, or NULL. */
@@ -82,11 +158,12 @@ int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyri
 {
         SECRET_EACH(node, domain)
         {
-                const char *usage = xml_get(node, "usage"), *storage = str_skip(usage ?: "", "storaged-");
+                const char *usage = xml_get(node, "usage");
+                char storage[STORAGE_ID_MAX];
                 AUTO(freep) char *keyring = NULL;
                 int r;
 
-                if (!storage || !str_eq(xml_get(node, "type"), "ceph") || storage[strspn(storage, ID_CHARACTERS)])
+                if (!str_eq(xml_get(node, "type"), "ceph") || !secret_name_get_storage(usage, storage))
                         continue;
                 if (str_printf(&keyring, "%s/%s.keyring", keyrings, storage) < 0)
                         return -ENOMEM;
@@ -95,6 +172,44 @@ int secrets_store_ours(virConnect *connection, xmlDoc *domain, const char *keyri
                         return r;
         }
         return 0;
+}
+
+/* The first <secret> in `doc` for the same storage as `secret`; or NULL. */
+static xmlNode *find_for_same_storage(xmlDoc *doc, const xmlNode *secret)
+{
+        char storage[STORAGE_ID_MAX];
+
+        if (!secret_name_get_storage(xml_get(secret, "usage"), storage))
+                return NULL;
+        SECRET_EACH(node, doc)
+        {
+                if (secret_name_is_of(xml_get(node, "usage"), storage))
+                        return node;
+        }
+        return NULL;
+}
+
+/* The target of a migration can't get the key of a former user, because the storage's keyring no longer has it. */
+int secrets_follow_definition(virDomain *domain, xmlDoc *running, struct storaged_error *err)
+{
+        AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
+        bool is_changed = false;
+
+        SECRET_EACH(node, running)
+        {
+                const xmlNode *model;
+
+                if (!stored && domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err) < 0)
+                        return err->code;
+                model = find_for_same_storage(stored, node);
+                if (!model || str_eq(xml_get(model->parent, "username"), xml_get(node->parent, "username")))
+                        continue;
+                if (!xml_set(node, "usage", xml_get(model, "usage")) ||
+                    !xml_set(node->parent, "username", xml_get(model->parent, "username")))
+                        return error_oom(err);
+                is_changed = true;
+        }
+        return is_changed;
 }
 
 static int add_if_user(virDomain *domain, virSecret *secret, json_object *users, struct storaged_error *err)
@@ -114,30 +229,34 @@ static int add_if_user(virDomain *domain, virSecret *secret, json_object *users,
         return 0;
 }
 
-int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err)
+static int remove_unless_used(virConnect *connection, virSecret *secret, json_object *users, struct storaged_error *err)
 {
-        AUTO(virSecretFreep) virSecret *secret = NULL;
+        const size_t n_users = json_object_array_length(users);
         AUTO(freep) virDomain **domains = NULL;
-        AUTO(freep) char *usage = NULL;
-        int n, r = 0;
+        int n = virConnectListAllDomains(connection, &domains, 0), r = 0;
 
-        *ret = json_object_new_array();
-        if (!*ret || str_printf(&usage, "storaged-%s", storage) < 0)
-                return -ENOMEM;
-        secret = virSecretLookupByUsage(connection, VIR_SECRET_USAGE_TYPE_CEPH, usage);
-        if (!secret)
-                return virGetLastErrorCode() == VIR_ERR_NO_SECRET ? 0 : domain_fail("remove a secret", err);
-        n = virConnectListAllDomains(connection, &domains, 0);
         if (n < 0)
                 return domain_fail("list its guests", err);
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
 
-                r = r < 0 ? r : add_if_user(domain, secret, *ret, err);
+                r = r < 0 ? r : add_if_user(domain, secret, users, err);
         }
-        if (r < 0 || json_object_array_length(*ret) > 0)
+        if (r < 0 || json_object_array_length(users) > n_users)
                 return r;
         return virSecretUndefine(secret) < 0 ? domain_fail("remove a secret", err) : 0;
+}
+
+int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(secrets_deinit) Secrets secrets = { 0 };
+        int r;
+
+        *ret = json_object_new_array();
+        r = *ret ? list_secrets_of(connection, storage, &secrets, err) : -ENOMEM;
+        for (size_t i = 0; r >= 0 && i < secrets.n; i++)
+                r = remove_unless_used(connection, secrets.items[i], *ret, err);
+        return r;
 }
 
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)
