@@ -79,6 +79,12 @@ static void show_policy(Cli *c, json_object *data)
         (void) output_object(stdout, data);
 }
 
+static void show_xml(Cli *c, json_object *data)
+{
+        (void) c;
+        (void) puts(json_object_get_string(data) ?: "");
+}
+
 static const char *cell_source(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
@@ -223,6 +229,13 @@ static const Param check_params[] = {
         P_END,
 };
 
+static const Param disk_xml_params[] = {
+        P_VOLUME,
+        { .name = "target",
+          .text = "The disk's name: vda (default), vdb and so on for virtio, or sda and so on for SCSI." },
+        P_NODE_END,
+};
+
 static const Param resume_params[] = {
         { .name = "dry-run", .type = PARAM_BOOLEAN, .text = "Only show which guests would be resumed." },
         P_NODE_END,
@@ -273,6 +286,13 @@ const Verb guest_verbs[] = {
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/stop",
           .run = run_on_its_node },
+        { .name = "guest disk-xml",
+          .text = "Print a volume as a disk in libvirt's XML. It is for `virsh attach-device`.",
+          .params = disk_xml_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = NODE "/guests/disk-xml",
+          .show = show_xml },
         { .name = "guest export",
           .text = "Back up a running libvirt guest as qcow2 files.",
           .params = export_params,

@@ -33,6 +33,7 @@ WITHOUT_A_PAGE = {
     "it belongs to installing packages on the nodes": [
         "PUT /storage/{}/managed", "DELETE /storage/{}/managed", "DELETE /cluster/config/qdevice"],
     "the copy is there for clients of Proxmox VE; pages move and clone": [f"POST {STORAGE}/content/{{}}"],
+    "its answer is for virsh, as storaged does not create guests": ["POST /nodes/{}/guests/disk-xml"],
     "pages set the bandwidth limit when they start a task": ["PUT /nodes/{}/tasks/{}"],
 }
 

@@ -7,6 +7,7 @@
 #include "core/guest/command.h"
 #include "core/guest/guest.h"
 #include "core/guest/migration.h"
+#include "core/guest/new-disk.h"
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
 #include "core/guest/resume.h"
@@ -164,6 +165,24 @@ static const ParamSpec locate_params[] = {
         { 0 },
 };
 
+static int run_disk_xml(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        return job_new_disk_describe(j, request_get(request, "volume"), request_get(request, "target") ?: "vda", ret,
+                                     err);
+}
+
+static void describe_disk(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { "describe", request_get(r, "volume"), .run = run_disk_xml, .data = r },
+                  request_on_reply, r);
+}
+
+static const ParamSpec disk_xml_params[] = {
+        { .name = "volume", .flags = PARAM_REQUIRED, .max_length = 1024, .description = "The volume id." },
+        { .name = "target", .max_length = 8, .description = "The disk's name: vda (default) or sdb, for example." },
+        { 0 },
+};
+
 static void show_saved(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -277,6 +296,9 @@ const Route guest_routes[] = {
           .handler = list_guests },
         { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
+        { "POST", "/nodes/{node}/guests/disk-xml", disk_xml_params, .permission = PERMIT_ROOT,
+          .description = "A volume as a disk in libvirt's XML. For RBD, libvirt also gets the storage's key.",
+          .handler = describe_disk },
         { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
           .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
           .handler = report_event },

@@ -168,6 +168,20 @@ class Rbd(WithLibvirt, CephTest):
             self.domain_runs_on(volid)
             self.virsh("destroy", "web")
 
+    def test_new_disks_by_their_xml(self):
+        self.add_rbd()
+        self.power_off(self.boot(self.volid))
+        self.virsh("detach-disk", "web", "vda", "--config")
+        volids = self.d.alloc("kube", 100, size="16M"), self.d.alloc("two", 100, format="qcow2")
+        file = pathlib.Path(self.tmp, "disk.xml")
+        for words in (volids[0],), (volids[1], "--target", "vdb"):
+            file.write_text(self.d.pvesm("guest", "disk-xml", *words).out)
+            self.virsh("attach-device", "web", str(file), "--config")
+        self.virsh("start", "web")
+        self.domain_runs_on(*volids)
+        self.cli_refused(self.d.pvesm("guest", "disk-xml", "kube:vm-100-disk-9", check=False), text="vm-100-disk-9")
+        self.cli_refused(self.d.pvesm("guest", "disk-xml", volids[0], "--target", "vd1", check=False), text="invalid target")
+
 
 if __name__ == "__main__":
     main()

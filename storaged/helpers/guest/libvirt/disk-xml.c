@@ -9,6 +9,7 @@
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
 
+DEFINE_CLEANUP(xmlBuffer *, xmlBufferFree)
 DEFINE_CLEANUP(virStoragePool *, virStoragePoolFree)
 DEFINE_CLEANUP(virStorageVol *, virStorageVolFree)
 
@@ -214,6 +215,27 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
         if (is_rbd)
                 return set_rbd(connection, source, target, err);
         return xml_set(source, is_device ? "dev" : "file", path) ? 0 : -ENOMEM;
+}
+
+int disk_xml_describe_new(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        static const char empty[] = "<disk type='file' device='disk'><driver name='qemu' type='raw' cache='none' "
+                                    "discard='unmap' detect_zeroes='unmap' error_policy='stop'/></disk>";
+        AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST empty, NULL, "UTF-8", 0);
+        AUTO(xmlBufferFreep) xmlBuffer *text = xmlBufferCreate();
+        const char *name = json_get_string(args, "disk") ?: "";
+        xmlNode *disk = xmlDocGetRootElement(doc), *target;
+        int r = disk && text ? disk_xml_set_source(connection, disk, args, err) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        target = xml_add(disk, "target");
+        if (!xml_set(target, "dev", name) || !xml_set(target, "bus", str_skip(name, "vd") ? "virtio" : "scsi") ||
+            !disk_xml_cache_tables(xml_child(disk, "driver"), json_get_uint(args, "size", 0)) ||
+            xmlNodeDump(text, doc, disk, 0, true) < 0)
+                return -ENOMEM;
+        *ret = json_object_new_string((const char *) xmlBufferContent(text));
+        return *ret ? 0 : -ENOMEM;
 }
 
 /* QEMU allocates all of this size. What the tables leave is for the reference counts. */

@@ -33,6 +33,8 @@ int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *pl
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
 /* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
+/* The text of a new <disk>. `args` is such a target, with "disk": vda, and the volume's "size". */
+int disk_xml_describe_new(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
 /* Replaces the <host> elements. `monitors`: mon_host of QEMU's URI, or NULL. */
 int disk_xml_set_monitors(xmlNode *source, const char *monitors);
 /* Lets QEMU cache all tables of a qcow2 <driver> or <format>, unless that has a limit of its own (decision 0076). */

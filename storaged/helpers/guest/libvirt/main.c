@@ -140,6 +140,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
 
         if (str_eq(op, "list"))
                 return list_domains(connection, c.places, ret, err);
+        if (str_eq(op, "new-disk"))
+                return disk_xml_describe_new(connection, args, ret, err);
         if (str_eq(op, "ceph-check"))
                 return ceph_check_storage(connection, args, err);
         if (str_eq(op, "ceph-provide"))
