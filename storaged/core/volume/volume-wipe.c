@@ -121,6 +121,29 @@ void volume_wipe_note_failure(const VolumeJob *j, const struct storaged_error *e
                 wipe_leftovers_soon(j->core);
 }
 
+static void purge(VolumeJob *j);
+
+/* The volume is gone already, so a purge that has met a stall can safely begin again. */
+static void on_purged(void *userdata, const char *body, size_t len, const struct storaged_error *err)
+{
+        VolumeJob *j = userdata;
+
+        if (!err || err->code != -ETIMEDOUT || j->is_stopped || now_usec() >= j->repeat_until_usec) {
+                on_reaped(j, body, len, err);
+                return;
+        }
+        j->oneshot = NULL;
+        purge(j);
+}
+
+static void purge(VolumeJob *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (run(j, "purge", "volume", j->volname, 0, on_purged, &err) < 0)
+                volume_job_end(j, NULL, &err);
+}
+
 static void on_purge_begun(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         (void) userdata, (void) reply;
@@ -155,8 +178,7 @@ bool volume_wipe_begin(VolumeJob *j)
         storage_touch(j->core, j->storage);
         j->lock = cluster_lock_release(j->lock);
         if (purges) {
-                if (run(j, "purge", "volume", j->volname, 0, on_reaped, &err) < 0)
-                        volume_job_end(j, NULL, &err);
+                purge(j);
                 return true;
         }
         if (j->task && j->op == &volume_ops[VOLUME_FREE])

@@ -124,6 +124,48 @@ class OneOfEach(FaultCase):
                     ceph.osd_resume(self.lab, 0)
                 start.result()
 
+    def test_a_change_waits_through_a_stall_that_it_meets_first(self):
+        self.d.stop()
+        self.daemon_args = ()
+        self.d = self.start_daemon()
+        for vmid, stop, resume, daemon in (100, ceph.osd_stop, ceph.osd_resume, 0), (200, ceph.mon_stop, ceph.mon_resume, "a"):
+            volume, base = f"kube:vm-{vmid}-disk-0", f"kube:base-{vmid}-disk-0"
+            changes = (f"alloc kube {vmid} {volume[5:]} 4M", f"snapshot add {volume} s1", f"snapshot rollback {volume} s1",
+                       f"snapshot remove {volume} s1", f"resize {volume} 8M", f"template {volume}", f"clone {base} {vmid + 1}",
+                       f"free {base}/vm-{vmid + 1}-disk-0")
+            for words in changes if SCALE >= 1 else (*changes[:2], f"free {volume}"):
+                self.d.settled("kube", "active", deadline=60)
+                with self.subTest(words), concurrent.futures.ThreadPoolExecutor() as threads:
+                    stop(self.lab, daemon)
+                    try:
+                        change = threads.submit(self.d.pvesm, *words.split(), timeout=120)
+                        concurrent.futures.wait([change], timeout=2 * SOON)
+                    finally:
+                        resume(self.lab, daemon)
+                    change.result()
+
+    def test_a_long_scan_ends_only_when_the_osd_is_silent(self):
+        """Without an object map, each object is asked for. Pauses of the OSD make that last longer than the watch's 90 s."""
+        self.python("rbd.RBD().create(io(sys.argv[1]), 'vm-100-disk-0', 64 << 40, old_format=False, features=rbd.RBD_FEATURE_LAYERING)", self.pool)
+        self.mon("osd set", key="nodown")
+        self.addCleanup(self.mon, "osd unset", key="nodown")
+        self.addCleanup(ceph.osd_resume, self.lab, 0)
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            export = threads.submit(self.d.pvesm, "export", "kube:vm-100-disk-0", "raw+size", self.tmp + "/stream", check=False, timeout=240)
+            concurrent.futures.wait([export], timeout=SOON)
+            for _ in range(20):
+                ceph.osd_resume(self.lab, 0)
+                concurrent.futures.wait([export], timeout=0.3)
+                ceph.osd_stop(self.lab, 0)
+                self.assertFalse(concurrent.futures.wait([export], timeout=SOON).done)
+            self.assertRegex(export.result().err, "list the extents of .*osd (silent|down)")
+
+    def test_proxmox_ve_does_not_wait_for_the_purge(self):
+        volume = self.d.alloc("kube", vmid=100, size="100G")
+        self.d.delete(self.d.at("kube", "/content/" + volume), reclaim=1, sync=1)
+        wait_until(lambda: [t for t in self.d.get("/nodes/n1/tasks") if (t["type"], t.get("status")) == ("purge", "OK")], "its own task", 120)
+        self.assertEqual(self.python("print(rbd.RBD().list(io(sys.argv[1])))", self.pool).stdout.strip(), "[]")
+
     def test_a_snapshot_waits_for_a_slow_monitor(self):
         volume = self.volume()
         self.addCleanup(ceph.mon_delay, self.lab, "a")
