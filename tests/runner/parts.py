@@ -18,6 +18,7 @@ NEEDS = IMAGES | {"release", "0.3.0", "0.4.0", "npm", "web", "clients", "valgrin
 COMMANDS = {  # parts that are no file
     "abi": "make check-abi",
     "contract": "make check-contract",
+    "debian-13-ceph": "make check-debian-13-ceph",
     "layers": "make check-layers",
     "libfuzzer": "make check-libfuzzer",
     "lint/c": "tools/lint c",
