@@ -81,6 +81,14 @@ static bool is_on_shared_storage(const Core *c, const Need *n)
         return false;
 }
 
+bool guest_is_local_medium(const Core *c, const Need *drive)
+{
+        const bool is_medium = drive->is_cdrom || (drive->is_readonly && str_eq(drive->format, "raw"));
+        const bool is_file = path_is_local(drive->path) && !path_is_device(drive->path) && !drive->is_unresolved;
+
+        return is_medium && is_file && !is_on_shared_storage(c, drive);
+}
+
 bool guest_is_local_layer(const Core *c, const Need *drive, const Need *n)
 {
         return (n->role == NEED_BACKING || n->role == NEED_DATA_FILE) && need_is_current(n) &&
@@ -237,6 +245,8 @@ static const struct {
 /* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */
 static const char *check_disk(Job *j, Check *c, const Need *disk, struct storaged_error *why)
 {
+        if (c->guest->owner == GUEST_LIBVIRT && guest_is_local_medium(job_get_core(j), disk))
+                return NULL; /* the migration itself compares that file on both nodes */
         c->disk = disk;
         c->volid = disk->volid;
         GUEST_EACH_NEED (n, c->guest) /* an overlay that lies beside its volume migrates with it */

@@ -20,6 +20,8 @@ int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v
 
 /* The open tickets. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
+/* Whether the drive is a read-only file of this node, such as an ISO image, of which another node may have a copy. */
+bool guest_is_local_medium(const Core *c, const Need *drive);
 /* Whether `n` is a file below a drive on a shared storage, which another node may lack, or have with other data. */
 bool guest_is_local_layer(const Core *c, const Need *drive, const Need *n);
 /* The first of those. Borrowed, or NULL. */

@@ -54,6 +54,20 @@ static void make_fit(json_object *record)
         drop_history(record);
 }
 
+/* Adds the snapshots that a migration has taken off the guest, so that they outlive this node meanwhile. */
+static int add_migrating_snapshots(const Core *c, const char *uuid, json_object *record)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        if (json_get(record, "snapshots"))
+                return 0;
+        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL); /* `doctor` reports an unreadable one */
+        VEC_EACH (journal, &journals)
+                if (str_eq(json_get_string(journal->data, "uuid"), uuid))
+                        return json_copy_members(record, json_get(journal->data, "snapshots"), history);
+        return 0;
+}
+
 static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
                        struct storaged_error *err)
 {
@@ -65,6 +79,8 @@ static int read_domain(Job *j, const char *name, json_object **ret_domain, json_
         if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
             json_copy_members(*ret_record, *ret_domain, history) < 0 ||
             json_add_string(*ret_record, "snapshots", json_get_string(*ret_domain, "packed")) < 0)
+                return error_oom(err);
+        if (add_migrating_snapshots(job_get_core(j), json_get_string(*ret_domain, "uuid"), *ret_record) < 0)
                 return error_oom(err);
         make_fit(*ret_record);
         return 0;
@@ -250,18 +266,6 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
         if (r < 0 || strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
                 return r;
         return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
-}
-
-int job_domain_get_published_snapshots(Job *j, const char *uuid, json_object **ret, struct storaged_error *err)
-{
-        AUTO_JSON *record = NULL;
-        int r = job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
-
-        if (r < 0 || !is_ours(j, record) || !json_get(record, "snapshots"))
-                return r;
-        *ret = json_object_new_object();
-        return json_copy_members(*ret, record, (const char *[]) { "snapshots", "current", NULL }) < 0 ? error_oom(err)
-                                                                                                      : 0;
 }
 
 /* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */

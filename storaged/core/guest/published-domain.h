@@ -20,8 +20,6 @@ bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
 /* This node no longer has the guest. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
-/* {"snapshots", "current"?}, as this node has published them. *ret is untouched if there are none. */
-int job_domain_get_published_snapshots(Job *j, const char *uuid, json_object **ret, struct storaged_error *err);
 /*
  * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with
  * this definition. `is_new`: it was just defined, so it lacks them even if this node was the last to publish them.

@@ -8,12 +8,12 @@
 #include "core/migration/local-disks.h"
 #include "core/migration/parts.h"
 #include "core/migration/rules.h"
+#include "core/migration/snapshots.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/releases.h"
 #include "core/nodes/stream.h"
 
 #define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
-#define SNAPSHOTS_SIZE_MAX (192u << 10)
 
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
 {
@@ -44,8 +44,6 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
         if (str_eq(g->pinned, GUEST_IN_BACKUP))
                 return error_set(err, -EBUSY, "%s", g->pinned);
-        if (g->pinned)
-                return error_set(err, -EBUSY, "libvirt can't take its snapshots along: delete them first");
         return 0;
 }
 
@@ -151,12 +149,11 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
         if (r >= 0)
                 r = job_migrate_check_disks(j, g, request->target, &copied, err);
         if (r >= 0)
-                r = local_disks_collect_bases(c, g, ret, err);
+                r = local_disks_collect_media(c, g, ret, err);
         if (r >= 0)
                 r = fill_journal(j, g, request->target, ret, err);
-        /* HA restores more of them from the cluster's copy. */
-        if (request->snapshots && strlen(json_text(request->snapshots) ?: "") <= SNAPSHOTS_SIZE_MAX)
-                ret->snapshots = json_object_get(request->snapshots);
+        if (r >= 0)
+                r = job_migration_read_snapshots(j, request, ret, err);
         if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)
                 return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
         return r;

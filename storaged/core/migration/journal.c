@@ -29,6 +29,7 @@ static const JsonField medium_fields[] = {
         JSON_STRING(LocalMedium, path, "path", JSON_REQUIRED),
         JSON_STRING(LocalMedium, fingerprint, "fingerprint", JSON_REQUIRED),
         JSON_BOOL(LocalMedium, is_base, "base", JSON_LENIENT),
+        JSON_BOOL(LocalMedium, is_unused, "unused", JSON_LENIENT),
         { 0 },
 };
 

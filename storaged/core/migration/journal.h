@@ -37,7 +37,8 @@ typedef struct LocalDisk {
 /* An ISO image or a backing file that the target must have under the same path. */
 typedef struct LocalMedium {
         char *slot, *path, *fingerprint;
-        bool is_base; /* then all of its data is compared */
+        bool is_base;   /* then all of its data is compared */
+        bool is_unused; /* the guest opens it only at its next start, so a difference is only a warning */
 } LocalMedium;
 
 typedef struct Migration {
@@ -50,7 +51,7 @@ typedef struct Migration {
         bool is_transient; /* the source defines it meanwhile, or libvirt would forget why it has ended */
         bool has_autostart;
         char *xml;                /* its definition */
-        json_object *snapshots;   /* of MigrationRequest */
+        json_object *snapshots;   /* see snapshots.h; or NULL */
         json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
         StrList volumes;          /* those with tickets */
         VEC(LocalDisk) disks;

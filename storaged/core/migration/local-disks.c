@@ -100,15 +100,21 @@ static int add_medium(const Need *n, Migration *m, struct storaged_error *err)
         if (!d || str_set(&d->slot, n->slot) < 0 || str_set(&d->path, n->path) < 0)
                 return error_oom(err);
         d->is_base = n->role == NEED_BACKING;
+        d->is_unused = !d->is_base && !n->is_attached;
         return 0;
 }
 
-int local_disks_collect_bases(const Core *c, const Guest *g, Migration *m, struct storaged_error *err)
+int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (drive, g)
+        GUEST_EACH_NEED (drive, g) {
+                if (!need_is_drive(drive))
+                        continue;
+                if (guest_is_local_medium(c, drive) && add_medium(drive, m, err) < 0)
+                        return err->code;
                 GUEST_EACH_NEED (n, g)
-                        if (need_is_drive(drive) && guest_is_local_layer(c, drive, n) && add_medium(n, m, err) < 0)
+                        if (guest_is_local_layer(c, drive, n) && add_medium(n, m, err) < 0)
                                 return err->code;
+        }
         return 0;
 }
 
@@ -117,8 +123,12 @@ int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err
         VEC_EACH (d, &m->media) {
                 if (d->is_base)
                         job_log(j, "comparing %s on both nodes", d->path);
-                if (read_fingerprint(j, d, &d->fingerprint, err) < 0)
+                if (read_fingerprint(j, d, &d->fingerprint, err) >= 0)
+                        continue;
+                if (!d->is_unused)
                         return err->code;
+                if (str_set(&d->fingerprint, "unreadable") < 0)
+                        return error_oom(err);
         }
         return 0;
 }
@@ -134,11 +144,9 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
 
                 if (!need_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
                         continue;
-                if (n->is_cdrom && is_regular)
-                        r = add_medium(n, m, err);
-                else if (n->role != NEED_DISK || !need_is_unshared(n) || !(is_volume || is_regular))
+                if (n->role != NEED_DISK || !need_is_unshared(n) || !(is_volume || is_regular))
                         continue;
-                else if (find_obstacle(g, n, !is_volume))
+                if (find_obstacle(g, n, !is_volume))
                         r = error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
                 else
                         r = add_disk(j, n, is_volume ? n->volid : n->path, target, m, err);
@@ -174,24 +182,41 @@ void local_holds_deinit(LocalHolds *holds)
         VEC_DEINIT(holds);
 }
 
-int job_local_disks_compare(Job *j, const Migration *m, struct storaged_error *err)
+static int compare_medium(Job *j, const Migration *m, const LocalMedium *d, struct storaged_error *err)
+{
+        AUTO(freep) char *here = NULL;
+        int r = read_fingerprint(j, d, &here, err);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (str_eq(here, d->fingerprint))
+                return 0;
+        if (d->is_base)
+                return error_set(err, -EXDEV,
+                                 "the backing file %s is missing or different there: merge that into the disk "
+                                 "with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
+                                 d->path);
+        if (d->is_unused)
+                return error_set(err, -EXDEV,
+                                 "the medium %s is missing or different there: copy it before the guest's next start",
+                                 d->path);
+        return error_set(err, -EXDEV,
+                         "the medium %s is missing or different there: copy it, or run `virsh "
+                         "change-media %s %s --eject`",
+                         d->path, command_name_argument(m->name, "GUEST"), d->slot);
+}
+
+int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err)
 {
         VEC_EACH (d, &m->media) {
-                AUTO(freep) char *here = NULL;
-                int r = read_fingerprint(j, d, &here, err);
+                int r = compare_medium(j, m, d, err);
 
-                if (r < 0 && r != -ENOENT)
+                if (r >= 0)
+                        continue;
+                if (!d->is_unused)
                         return r;
-                if (d->is_base && !str_eq(here, d->fingerprint))
-                        return error_set(err, -EXDEV,
-                                         "the backing file %s is missing or different there: merge that into the disk "
-                                         "with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
-                                         d->path);
-                if (!str_eq(here, d->fingerprint))
-                        return error_set(err, -EXDEV,
-                                         "the medium %s is missing or different there: copy it, or run `virsh "
-                                         "change-media %s %s --eject`",
-                                         d->path, command_name_argument(m->name, "GUEST"), d->slot);
+                if (json_push(warnings, json_object_new_string(err->text)) < 0)
+                        return error_oom(err);
         }
         return 0;
 }

@@ -9,11 +9,11 @@
 #include "core/volume/hold.h"
 #include "wire/guest.h"
 
-/* On the source: adds the guest's local volumes, files and media, and their slots. */
+/* On the source: adds the guest's local volumes and files, and their slots. */
 int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
                             struct storaged_error *err);
-/* Adds the local backing files of its shared disks as media. */
-int local_disks_collect_bases(const Core *c, const Guest *g, Migration *m, struct storaged_error *err);
+/* Adds the guest's local ISO images, and the local backing files of its shared disks, as media. */
+int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err);
 /* Reads the media, which job_local_disks_compare() repeats on the target. */
 int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
 typedef VEC(VolumeHold *) LocalHolds;
@@ -22,7 +22,8 @@ int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storag
 void local_holds_deinit(LocalHolds *holds);
 /* On the target. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
-int job_local_disks_compare(Job *j, const Migration *m, struct storaged_error *err);
+/* Fails if a medium that the guest has open differs here. Other differences are appended to `warnings`. */
+int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
 /* Once the guest is defined there. */
 int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err);

@@ -17,7 +17,7 @@ typedef struct MigrationRequest {
         bool is_online;      /* without it, a running guest is refused */
         bool is_forced;      /* without it, a guest with devices of this node is refused */
         bool with_local_disks;
-        json_object *snapshots; /* that the caller has taken off the guest, for the target to put back; borrowed */
+        bool restores_snapshots; /* the caller does, from the cluster's copy, if they are too large to be sent */
         bool has_bwlimit;
         uint64_t bwlimit_kib; /* 0: none */
         /* The target has the guest, though libvirt here may hang before it has cleaned up. May be NULL, or repeated. */

@@ -8,6 +8,7 @@
 #include "core/guest/control.h"
 #include "core/volume/records.h"
 #include "core/migration/rules.h"
+#include "core/migration/snapshots.h"
 #include "core/nodes/node-call.h"
 #include "core/volume/volume.h"
 #include "wire/json-rows.h"
@@ -51,10 +52,20 @@ bool migration_has_lost_peer(const Core *c, const Migration *m)
                !membership_find(c->members, migration_is_outgoing(m) ? m->target : m->source);
 }
 
+/* The journal as the target gets it. NULL: out of memory. */
+static json_object *journal_for_target(const Migration *m)
+{
+        json_object *journal = migration_to_json(m);
+
+        if (journal && !migration_can_send_snapshots(m))
+                json_object_object_del(journal, "snapshots");
+        return journal;
+}
+
 int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
                       struct storaged_error *err)
 {
-        AUTO_JSON *journal = migration_to_json(m);
+        AUTO_JSON *journal = journal_for_target(m);
         const NodeCall call = { .node = m->target,
                                 .method = "POST",
                                 .path = { "guests", "migrations" },

@@ -15,6 +15,7 @@
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
+#include "core/migration/snapshots.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/state.h"
@@ -69,7 +70,7 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         return r < 0 ? r : json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
-/* *ret: {"uid", "gid", "address"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
+/* *ret: {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
 static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -89,9 +90,14 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
 static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_local_disks_compare(j, &v->told, &why);
+        int r = check(j, v, ret, err);
 
-        return r < 0 ? error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text) : check(j, v, ret, err);
+        if (r < 0)
+                return r;
+        r = job_local_disks_compare(j, &v->told, json_ensure(*ret, "warnings", json_object_new_array), &why);
+        if (r < 0)
+                return error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text);
+        return 0;
 }
 
 static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error *err)
@@ -183,15 +189,12 @@ static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
         return check_disks(j, m, err) ?: migration_get_manager()->admit(j, m->name, err);
 }
 
-/* Without its snapshots and checkpoints the guest runs as well, so a libvirt that refuses them does not fail the
- * migration. */
-static void set_history(Job *j, const Migration *m)
+/* The guest runs as well without its checkpoints, so a libvirt that refuses them does not fail the migration. */
+static void set_checkpoints(Job *j, const Migration *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *args = NULL;
 
-        if (m->snapshots && job_domain_call(j, "domain-add-snapshots", m->name, m->snapshots, NULL, &why) < 0)
-                log_warning("%s", why.text);
         if (!m->checkpoints)
                 return;
         args = json_with(json_object_new_object(), "checkpoints", json_object_get(m->checkpoints));
@@ -223,9 +226,10 @@ static int define(Job *j, const Migration *m, struct storaged_error *err)
         enum domain_action autostart = m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF;
         int r = m->is_transient ? 0 : update_definition(j, m, err) ?: job_domain_do(j, m->name, autostart, err);
 
-        if (r >= 0)
-                set_history(j, m);
-        return r;
+        if (r < 0)
+                return r;
+        set_checkpoints(j, m);
+        return job_migration_attach_snapshots(j, m, err);
 }
 
 /* It may have run. Then only this node has its local disks' latest writes, or knows of its new snapshot. */

@@ -12,6 +12,7 @@
 #include "core/migration/parts.h"
 #include "core/migration/relay.h"
 #include "core/migration/rules.h"
+#include "core/migration/snapshots.h"
 #include "core/migration/traces.h"
 #include "core/storage/limit.h"
 #include "wire/json-rows.h"
@@ -146,6 +147,8 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
                 r = m->is_online ? job_migration_decide(j, m, MIGRATE_PREPARE, err) : release_stopped(j, m, idle, err);
         if (r >= 0)
                 r = job_migration_ask(j, m, "prepare", args, &far, err);
+        if (r >= 0)
+                r = job_migration_detach_snapshots(j, m, err);
         if (r < 0)
                 return r;
         return m->is_online ? send_memory(j, s, far, json_get_bool(args, "secure", true), err)
@@ -173,7 +176,10 @@ static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_ob
         if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
             json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
                 return error_oom(err);
-        return job_migration_ask(j, s->m, "check", args, &far, err);
+        r = job_migration_ask(j, s->m, "check", args, &far, err);
+        JSON_EACH (warning, json_get(far, "warnings"))
+                job_log(j, "warning: node %s: %s", s->m->target, json_object_get_string(warning));
+        return r;
 }
 
 /* An error means that nothing has changed. What fails later is in s->failure. */
@@ -423,6 +429,8 @@ static int restore(Job *j, Sender *s, struct storaged_error *err)
 
         if (r >= 0 && m->is_transient)
                 r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
+        if (r >= 0)
+                r = job_migration_attach_snapshots(j, m, err);
         if (r >= 0)
                 r = migration_forget(job_get_core(j), m, err);
         if (r >= 0)

@@ -59,6 +59,48 @@ class GuestMigrate(Migrating):
         self.assert_runs_on(n2, "brief")
         self.assertEqual(self.virsh(n2, "list", "--transient", "--name").out.split(), ["brief"])
 
+    def snapshots_on(self, node):
+        return [self.virsh(node, verb, "web", "--name", check=False).out.split() for verb in ("snapshot-list", "snapshot-current")]
+
+    def test_libvirts_snapshots_travel_and_survive_a_failure(self):
+        n1, n2, expected = self.n1, self.n2, [["first", "second"], ["first"]]
+        self.start_guest(fmt="qcow2")
+        for verb, name in ("create-as", "first"), ("create-as", "second"), ("current", "first"):
+            self.virsh(n1, f"snapshot-{verb}", "web", name)
+        self.restart(n1, "migration-snapshots.detached=kill")
+        self.assertNotEqual(self.migrate("web", "n2", "--online", check=False).rc, 0)
+        self.assertEqual(self.snapshots_on(n1), [[], []])
+        self.restart(n1)
+        wait_until(lambda: self.snapshots_on(n1) == expected, "the snapshots are back", PATIENCE, 0.2)
+        self.assert_runs_on(n1)
+        self.migrate("web", "n2", "--online")
+        self.assertEqual(self.snapshots_on(n2), expected)
+        self.virsh(n2, "destroy", "web")
+        self.migrate("web", "n1")
+        self.assertEqual(self.snapshots_on(n1), expected)
+        self.virsh(n1, "snapshot-revert", "web", "second")
+        self.assertEqual(self.states(), ["running", ""])
+
+    def test_only_an_open_iso_image_that_differs_keeps_a_guest(self):
+        iso = pathlib.Path(self.tmp, "drivers.iso")
+        iso.write_bytes(bytes(MiB))
+        self.start_guest(devices=f"<disk type='file' device='cdrom'><source file='{iso}'/><target dev='sda' bus='sata'/></disk>")
+        self.n1.d.pvesm("migrate", "check", "web", "--target", "n2")
+        self.assertNotIn("warning", self.migrate("web", "n2", "--online").out)
+        run("nsenter", "-m", "-t", self.n1.d.pid, "mount", "--bind", os.path.join(self.tmp, "memory-web"), iso)
+        self.assert_refused(f"{iso} is missing or different", "web", "n1", "--online")
+        self.virsh(self.n2, "change-media", "web", "sda", "--eject", "--live")
+        self.assertIn("copy it before the guest's next start", self.migrate("web", "n1", "--online").out)
+        self.assert_runs_on(self.n1)
+
+    def test_a_lack_of_memory_only_warns(self):
+        meminfo = pathlib.Path(self.tmp, "meminfo")
+        meminfo.write_text(re.sub(r"(MemAvailable: +)\d+", r"\g<1>8192", pathlib.Path("/proc/meminfo").read_text()))
+        run("nsenter", "-m", "-t", self.n2.d.pid, "mount", "--bind", meminfo, "/proc/meminfo")
+        self.start_guest()
+        self.assertIn("warning: node n2: it needs 32 MiB of memory, but only 8 MiB", self.migrate("web", "n2", "--online").out)
+        self.assert_runs_on(self.n2)
+
     def test_incremental_backups_go_on(self):
         def write(node, mib):
             self.virsh(node, "qemu-monitor-command", "web", "--hmp", f'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "write {mib}M 1M"')

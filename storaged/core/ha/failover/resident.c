@@ -648,25 +648,17 @@ static void on_taken(void *resident)
         duty_want(r->core, &ha_agent_duty, 0);
 }
 
-/* libvirt migrates no guest with snapshots. After a crash, the next synchronization restores them from the cluster. */
-static int migrate_with_snapshots(Job *j, Resident *r, enum migration_outcome *ret, struct storaged_error *err)
+static int send_guest(Job *j, Resident *r, enum migration_outcome *ret, struct storaged_error *err)
 {
-        MigrationRequest request = { r->guest.name, r->target, .is_online = true, .on_taken = on_taken, .userdata = r };
-        struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *snapshots = NULL;
-        int n = job_domain_get_published_snapshots(j, r->uuid.text, &snapshots, err);
+        const MigrationRequest request = { .guest = r->guest.name,
+                                           .target = r->target,
+                                           .is_online = true,
+                                           .restores_snapshots = !r->lacks_history,
+                                           .on_taken = on_taken,
+                                           .userdata = r };
+        int n = job_migrate_guest(j, &request, ret, err);
 
-        if (n >= 0 && snapshots) {
-                definition_forget(r->core, r->guest.id);
-                n = job_definition_set_aside(j, r->guest.id, r->guest.name, err)
-                            ?: job_domain_call(j, "domain-drop-snapshots", r->guest.name, NULL, NULL, err);
-        }
-        request.snapshots = snapshots;
-        if (n >= 0)
-                n = job_migrate_guest(j, &request, ret, err);
         job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
-        if (snapshots && *ret != MIGRATION_MOVED)
-                (void) job_domain_call(j, "domain-add-snapshots", r->guest.name, snapshots, NULL, &ignored);
         return n;
 }
 
@@ -677,7 +669,7 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
         int n = 0, result = synchronize(j, r, &why);
 
         if (result >= 0)
-                result = migrate_with_snapshots(j, r, &outcome, &why);
+                result = send_guest(j, r, &outcome, &why);
         while (n >= 0 && resident_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);
         if (n >= 0)

@@ -246,17 +246,38 @@ static uint64_t count_free_huge_pages(const xmlNode *pages)
         return bytes;
 }
 
-/* Huge pages are reserved apart from the available memory. */
-static int check_memory(const xmlNode *root, json_object *needs, struct storaged_error *err)
+static int check_memory(json_object *needs, unsigned long long available, struct storaged_error *err)
 {
-        const xmlNode *pages = xml_child(xml_child(root, "memoryBacking"), "hugepages");
         unsigned long long needed = json_get_uint(needs, "memory", 0);
-        unsigned long long available = pages ? count_free_huge_pages(pages) : procfs_get_memory("MemAvailable:") ?: needed;
 
         if (available >= needed)
                 return 0;
         return error_set(err, -ENOSPC, "it needs %llu MiB of memory, but only %llu MiB are available", needed >> 20,
                          available >> 20);
+}
+
+static const xmlNode *find_huge_pages(const xmlNode *root)
+{
+        return xml_child(xml_child(root, "memoryBacking"), "hugepages");
+}
+
+/* QEMU allocates all huge pages when it starts, and fails if they are not free. */
+static int check_huge_pages(const xmlNode *root, json_object *needs, struct storaged_error *err)
+{
+        const xmlNode *pages = find_huge_pages(root);
+
+        return pages ? check_memory(needs, count_free_huge_pages(pages), err) : 0;
+}
+
+/* A lack of ordinary memory is only a warning, because the guest may never touch most of its memory. */
+static int warn_of_memory(const xmlNode *root, json_object *needs, json_object *answer)
+{
+        const unsigned long long available = procfs_get_memory("MemAvailable:");
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (find_huge_pages(root) || available == 0 || check_memory(needs, available, &why) >= 0)
+                return 0;
+        return json_push(json_ensure(answer, "warnings", json_object_new_array), json_object_new_string(why.text));
 }
 
 int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_error *err)
@@ -278,7 +299,7 @@ static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, c
                       struct storaged_error *err)
 {
         const xmlNode *root = xmlDocGetRootElement(doc);
-        int r = check_cpu(connection, root, needs, err) ?: check_networks(connection, root, err) ?: check_memory(root, needs, err);
+        int r = check_cpu(connection, root, needs, err) ?: check_networks(connection, root, err) ?: check_huge_pages(root, needs, err);
 
         return r ?: check_pools(connection, doc, err) ?: secrets_store_ours(connection, doc, keyrings, err) ?: secrets_check(connection, doc, err);
 }
@@ -296,6 +317,8 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         if (r < 0)
                 return r;
         *ret = json_object_new_object();
+        if (warn_of_memory(xmlDocGetRootElement(doc), needs, *ret) < 0)
+                return -ENOMEM;
         (void) virConnectGetLibVersion(connection, &version);
         return json_add_uint(*ret, "libvirt", version) ?: fit_add_qemu_user(connection, *ret, err);
 }
@@ -466,7 +489,7 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
             !str_eq(xml_get(cpu, "check"), "none"))
                 r = add_element(args, "cpu", cpu);
-        if (r >= 0 && !h.runs_guest && xml_child(xml_child(domain, "memoryBacking"), "hugepages"))
+        if (r >= 0 && !h.runs_guest && find_huge_pages(domain))
                 r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
         if (r >= 0)
                 r = check_uuid(connection, domain, err);

@@ -222,15 +222,10 @@ static int forget_snapshots(virDomain *domain, struct storaged_error *err)
         return r;
 }
 
-int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)
+static int redefine_snapshots(virDomain *domain, json_object *all, int64_t current, struct storaged_error *err)
 {
-        AUTO_JSON *all = NULL;
-        int r = unpack_snapshots(o, &all, err) ?: forget_snapshots(domain, err);
-
-        if (r < 0)
-                return r;
         JSON_EACH (xml, all) {
-                const bool is_current = json_get_int(o, "current", -1) == (int64_t) xml_i;
+                const bool is_current = current == (int64_t) xml_i;
                 AUTO(virDomainSnapshotFreep)
                 virDomainSnapshot *snapshot = virDomainSnapshotCreateXML(
                         domain, json_object_get_string(xml),
@@ -240,4 +235,28 @@ int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *
                         return domain_fail("store the snapshots", err);
         }
         return 0;
+}
+
+int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        AUTO_JSON *all = NULL;
+        int r = unpack_snapshots(o, &all, err);
+
+        if (r < 0)
+                return r;
+        r = forget_snapshots(domain, err);
+        if (r < 0)
+                return r;
+        return redefine_snapshots(domain, all, json_get_int(o, "current", -1), err);
+}
+
+int snapshots_define(virDomain *domain, json_object *o, struct storaged_error *err)
+{
+        const bool has_current = virDomainHasCurrentSnapshot(domain, 0) > 0;
+        AUTO_JSON *all = NULL;
+        int r = unpack_snapshots(o, &all, err);
+
+        if (r < 0)
+                return r;
+        return redefine_snapshots(domain, all, has_current ? -1 : json_get_int(o, "current", -1), err);
 }

@@ -21,3 +21,5 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
  * take the place of the array. */
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
+/* Defines those snapshots, and keeps the others that the guest has. */
+int snapshots_define(virDomain *domain, json_object *o, struct storaged_error *err);

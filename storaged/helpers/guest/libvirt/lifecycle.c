@@ -232,6 +232,11 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                 return r < 0 ? r : make_optional(domain, json_get(args, "slots"), err);
         if (str_eq(op, "drop-snapshots"))
                 return r < 0 ? r : snapshots_replace(domain, NULL, err);
+        if (str_eq(op, "define-snapshots")) {
+                if (r < 0)
+                        return r;
+                return snapshots_define(domain, args, err);
+        }
         if (str_eq(op, "add-snapshots"))
                 return r < 0 || virDomainSnapshotNum(domain, 0) != 0 ? r : snapshots_replace(domain, args, err);
         if (str_eq(op, "get-checkpoints"))
