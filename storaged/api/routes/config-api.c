@@ -4,6 +4,7 @@
 #include "api/request.h"
 #include "api/route.h"
 
+#include "core/config/config-file.h"
 #include "core/config/config.h"
 
 static void check(Request *r)
@@ -11,10 +12,16 @@ static void check(Request *r)
         const char *text = request_get(r, "text");
         AUTO(config_freep) Config *parsed = NULL;
         int n = text ? config_parse(r->core->schema, text, strlen(text), &parsed) : 0;
+        struct storaged_error err = STORAGED_ERROR_INIT;
         StrBuf b = STRBUF_INIT;
 
         if (n < 0) {
                 request_fail(r, n, NULL);
+                return;
+        }
+        if (!text && r->core->is_config_old && config_reload(r->core, &err) < 0) {
+                err.code = -EIO; /* the request itself is not at fault */
+                request_fail(r, err.code, &err);
                 return;
         }
         config_write_check(parsed ?: r->core->config, &b);

@@ -15,6 +15,7 @@
 #include "base/macro.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/config/oversize.h"
 #include "core/job/aside.h"
 
 #define FILE_SIZE_MAX (16u << 20)
@@ -111,6 +112,7 @@ static void put_in_force(const Content *x)
         ClusterFile *f = x->file;
         int r = x->r < 0 ? x->r : parse_content(f, x);
 
+        (void) oversize_note(f->type->name, x->r, FILE_SIZE_MAX, NULL);
         if (r < 0 && r != f->error)
                 log_error("can't read %s: %s%s", f->path, fs_strerror(r),
                           f->value ? "; its last content stays in force" : "");
@@ -304,6 +306,7 @@ int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_l
         if (!x)
                 return error_set(err, -ENOMEM, "out of memory");
         r = job_aside(j, content_read, x, err);
+        (void) oversize_note(type->name, r, FILE_SIZE_MAX, err);
         if (r < 0)
                 return r;
         if (!x->text)

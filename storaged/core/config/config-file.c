@@ -23,6 +23,7 @@
 #include "base/offload.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "core/config/oversize.h"
 #include "core/config/schema.h"
 #include "core/job/aside.h"
 #include "core/job/duty.h"
@@ -66,6 +67,9 @@ static int reading_take(Core *c, const Reading *x, struct storaged_error *err)
 
         c->config_turn++;
         c->is_config_old = x->r < 0 && x->r != -ENOENT;
+        r = oversize_note("storage.cfg", x->r, CONFIG_SIZE_MAX, err);
+        if (r < 0)
+                return r;
         if (c->is_config_old)
                 return error_set(err, x->r, "can't read %s: %s", c->paths.config, fs_strerror(x->r));
         c->config_seen = x->seen;

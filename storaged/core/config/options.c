@@ -6,6 +6,7 @@
 
 #include "base/macro.h"
 #include "core/config/cluster-file.h"
+#include "core/config/oversize.h"
 #include "core/job/aside.h"
 #include "wire/config/datacenter.h"
 
@@ -21,6 +22,8 @@ int options_read(Core *c, json_object **ret, struct storaged_error *err)
 
         if (r >= 0)
                 r = fs_read_file(path, FILE_MAX, &text, &len);
+        if (oversize_note("datacenter.cfg", r, FILE_MAX, err) < 0)
+                return r;
         if (r >= 0 || r == -ENOENT)
                 r = datacenter_parse(text ? text : "", len, &datacenter_format, ret, &ignored);
         if (r >= 0)

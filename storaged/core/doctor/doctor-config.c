@@ -6,6 +6,7 @@
 #include "core/config/config.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
+#include "core/config/oversize.h"
 #include "core/doctor/doctor.h"
 #include "core/ha/store/store.h"
 #include "core/monitor/notify-file.h"
@@ -31,6 +32,11 @@ static void add_file(void *userdata, const char *file, const IgnoredLines *list)
         if (list->n > DOCTOR_ROWS_MAX && !is_storage_cfg)
                 doctor_row(d, "warning", "CONFIG", file, "see storaged's log", "%s has %zu more problems", file,
                            list->n - DOCTOR_ROWS_MAX);
+}
+
+static void add_oversize(void *doctor, const char *file, const char *message)
+{
+        doctor_row(doctor, "error", "CONFIG", file, NULL, "%s", message);
 }
 
 static int list_managed(Core *c, void *ids, struct storaged_error *err)
@@ -72,6 +78,7 @@ void check_config(Doctor *d)
                 (void) job_ha_store_load(d->job, &ha, &why);
         }
         check_keys_of_managed(d);
+        oversize_each(add_oversize, d);
         ignored_each(add_file, d);
         if (d->core->is_config_old || d->core->is_config_unknown)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, "see storaged's log", "storage.cfg can't be read");

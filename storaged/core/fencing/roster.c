@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/config/oversize.h"
 #include "core/fencing/rules.h"
 #include "core/ha/store/store.h"
 #include "core/job/aside.h"
@@ -83,6 +84,7 @@ static int load_options(const Paths *p, FencingOptions *o)
         *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
         if (r >= 0)
                 r = file_cache_read(path, OPTIONS_MAX, &text, &len);
+        (void) oversize_note("cluster.cfg", r, OPTIONS_MAX, NULL);
         if (r >= 0 || r == -ENOENT)
                 r = datacenter_parse(text ?: "", len, &options_format, &lines, &ignored);
         if (r < 0)

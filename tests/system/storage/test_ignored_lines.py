@@ -93,6 +93,18 @@ class Lines(LoginTest):
                 run("setsid", "-w", f"{BUILD}/pvesm", "passwd", "ann@pve", env=self.d.env, stdin=text.encode(encoding))
                 self.admitted(password=password)
 
+    def test_a_file_that_is_too_large_is_reported_with_the_limit(self):
+        for name in ("storage.cfg", "user.cfg", "cluster.cfg", "datacenter.cfg", "ha/resources.cfg"):
+            path, message = Path(self.root, "etc/pve", name), f"{name} is larger than the limit of "
+            path.parent.mkdir(exist_ok=True)
+            run("truncate", "-s", "200M", path)
+            wait_until(lambda: message in self.d.pvesm("doctor", check=False).out, f"doctor reports {name}", pause=0.2)
+            self.assertEqual(self.d.pvesm("doctor", check=False).rc, 1)
+            if name == "storage.cfg":
+                self.cli_refused(self.d.pvesm("config", "check", check=False), 255, message + "16384 KiB")
+            path.unlink()
+            wait_until(lambda: message not in self.d.pvesm("doctor", check=False).out, f"doctor forgets {name}", pause=0.2)
+
     def test_local_without_indented_properties_is_the_built_in_one(self):
         built_in = self.d.get("/storage/local")["content"]
         text = "dir: local\npath /var/lib/vz\ncontent iso,vztmpl,backup\n"

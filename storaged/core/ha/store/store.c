@@ -7,6 +7,7 @@
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
+#include "core/config/oversize.h"
 #include "core/ha/store/identity.h"
 #include "core/job/record.h"
 #include "wire/json-struct.h"
@@ -131,6 +132,8 @@ static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct stora
         int r = str_printf(&path, "%s/%s", p->cluster, ha_file_names[file])
                         ?: file_cache_read(path, RECORD_SIZE_MAX, &s->texts[file], &len);
 
+        if (oversize_note(ha_file_names[file], r, RECORD_SIZE_MAX, err) < 0)
+                return r;
         if (r >= 0)
                 r = ha_config_parse(&s->config, file, s->texts[file], len);
         if (r >= 0 || r == -ENOENT || r == -ENOTDIR)

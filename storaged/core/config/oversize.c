@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/config/oversize.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <pthread.h>
+
+#include "base/str.h"
+
+#define FILES_MAX 32
+
+typedef struct Reading {
+        const char *file;
+        size_t exceeded_limit; /* 0: the file was not too large */
+} Reading;
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static Reading readings[FILES_MAX];
+
+static int describe(const Reading *reading, struct storaged_error *err)
+{
+        if (reading->exceeded_limit == 0)
+                return 0;
+        return error_set(err, -EFBIG, "%s is larger than the limit of %zu KiB: shorten it, or restore it from a backup",
+                         reading->file, reading->exceeded_limit >> 10);
+}
+
+int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err)
+{
+        const Reading reading = { file, result == -EFBIG ? limit : 0 };
+        size_t i = 0;
+
+        (void) pthread_mutex_lock(&mutex);
+        while (readings[i].file && !str_eq(readings[i].file, file)) {
+                i++;
+                assert(i < FILES_MAX);
+        }
+        readings[i] = reading;
+        (void) pthread_mutex_unlock(&mutex);
+        return describe(&reading, err);
+}
+
+void oversize_each(void (*fn)(void *userdata, const char *file, const char *message), void *userdata)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        (void) pthread_mutex_lock(&mutex);
+        for (size_t i = 0; i < FILES_MAX; i++)
+                if (describe(&readings[i], &why) < 0)
+                        fn(userdata, readings[i].file, why.text);
+        (void) pthread_mutex_unlock(&mutex);
+}

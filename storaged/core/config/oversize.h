@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The configuration files that are too large to be read. These functions may be called in any thread. */
+#include <stddef.h>
+
+#include <storaged/error.h>
+
+/*
+ * Notes the result of reading a file that may have `limit` bytes. If that result is -EFBIG, returns it with a message
+ * that names the limit. Otherwise returns 0. `file` is a string literal, and `err` may be NULL.
+ */
+int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err);
+/* Calls `fn` with that message for each file that was too large when it was last read. */
+void oversize_each(void (*fn)(void *userdata, const char *file, const char *message), void *userdata);
