@@ -199,9 +199,14 @@ static size_t exchange_feed_upload(Exchange *x, const char *data, size_t len)
         }
         if (MHD_post_process(x->post, data, len) != MHD_YES)
                 upload_fail(r->upload, -EINVAL, NULL, "the body is not well-formed multipart/form-data");
-        if (upload_get_error(r->upload) && r->is_https && r->format == REQUEST_JSON) {
+        if (!upload_get_error(r->upload) || r->format != REQUEST_JSON)
+                return len;
+        if (r->is_https) {
                 request_fail(r, -EINVAL, upload_get_error(r->upload));
                 (void) response_refuse(x);
+        } else if (!x->node && announced_length(x->connection, MHD_HTTP_HEADER_CONTENT_LENGTH) > REQUEST_BODY_MAX) {
+                request_fail(r, -EINVAL, upload_get_error(r->upload));
+                response_refuse_local(x);
         }
         return len;
 }

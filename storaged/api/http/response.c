@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <gnutls/gnutls.h>
 #include <zlib.h>
+#include <sys/socket.h>
 
 #include "api/http/refusal.h"
 #include "base/clock.h"
@@ -157,6 +158,24 @@ bool response_refuse(Exchange *x)
                 return x->refused_usec != 0;
         x->is_translated = true;
         return refuse(x, r);
+}
+
+void response_refuse_local(Exchange *x)
+{
+        const union MHD_ConnectionInfo *info =
+                MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+        const Request *r = x->request;
+        AUTO(freep) char *text = NULL;
+
+        if (!info || !r->body)
+                return;
+        if (str_printf(&text,
+                       "HTTP/1.1 %d %s\r\nConnection: close\r\nContent-Type: " REQUEST_JSON_TYPE
+                       "\r\nContent-Length: %zu\r\n\r\n%s",
+                       r->status, MHD_get_reason_phrase_for((unsigned) r->status), r->body_len, r->body) < 0)
+                return;
+        if (send(info->connect_fd, text, strlen(text), MSG_NOSIGNAL) > 0)
+                x->refused_usec = now_usec();
 }
 
 /* The request itself may still be answered by core, so a stand-in carries this error. */

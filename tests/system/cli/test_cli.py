@@ -299,6 +299,13 @@ class Verbs(DaemonTest):
         with open(source, "rb") as a, open(f"{self.path}/template/iso/my_image.iso", "rb") as b:
             self.assertEqual(a.read(), b.read())
 
+    def test_an_upload_is_refused_before_the_file_is_sent(self):
+        source = os.path.join(self.tmp, "huge.iso")
+        with open(source, "wb") as f:
+            f.truncate(8 << 40)  # sending it would take hours
+        for storage, reason in ("typo", "does not exist"), ("st", "free"):
+            self.cli_refused(self.d.pvesm("upload", storage, source, "--content", "iso", check=False), 255, reason)
+
     def test_tasks_are_listed(self):
         self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.qcow2", "1M")
         self.d.pvesm("snapshot", "st:100/vm-100-disk-0.qcow2", "one")
