@@ -359,6 +359,14 @@ static int run_plain(Cli *c)
 
 /* --- running a command */
 
+/* Sizes have units on a terminal, unless --human says otherwise. */
+static bool wants_units(Cli *c)
+{
+        if (args_get(&c->args, "human"))
+                return args_get_bool(&c->args, "human");
+        return output_get_terminal_width(stdout) > 0;
+}
+
 static int run_verb(Cli *c, char **words, int n_words)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -374,7 +382,7 @@ static int run_verb(Cli *c, char **words, int n_words)
                         c->args.format);
         if (c->format == OUTPUT_TEXT)
                 style = (OutputStyle) { .terminal_width = output_get_terminal_width(stdout),
-                                        .is_human = args_get_bool(&c->args, "human"),
+                                        .is_human = wants_units(c),
                                         .without_header = args_get_bool(&c->args, "noheader") };
         output_set_style(style);
         root = c->args.root ? c->args.root : getenv("STORAGED_ROOT");
@@ -400,13 +408,20 @@ static int run_words(Cli *c, char **words, int n)
         return r;
 }
 
-/* For the Makefile. */
+static int write_version(FILE *f)
+{
+        (void) fprintf(f, "%s (storaged) " STORAGED_VERSION "\n", verb_program());
+        return 0;
+}
+
+/* Options that need no daemon. Those that dump something are for the Makefile. */
 static int run_hidden(const char *word, int *ret)
 {
         static const struct {
                 const char *word;
                 int (*fn)(FILE *f);
         } rows[] = {
+                { "--version", write_version },
                 { "--dump-man", man_write },
                 { "--dump-completion", complete_write },
         };

@@ -24,14 +24,17 @@ static const char head[] =
         "        task) pvesm task list 2>/dev/null | awk 'NR > 1 { for (i = 1; i <= NF; i++) if ($i ~ /^UPID:/) print "
         "$i }' ;;\n"
         "        node) ls /etc/pve/nodes 2>/dev/null ;;\n"
-        "        command) printf '%s\\n' \"$_pvesm_commands\" ;;\n"
+        "        guest) pvesm guest list --all --output-format json-pretty 2>/dev/null |\n"
+        "                sed -n 's/^ *\"id\" *: \"\\(.*\\)\",*$/\\1/p' ;;\n"
+        "        user | role | group) pvesm \"$1\" list 2>/dev/null | awk 'NR > 1 { print $1 }' ;;\n"
+        "        command) printf '%s\\n' $_pvesm_commands ;;\n"
         "        *) printf '%s\\n' $1 ;;\n"
         "        esac\n"
         "}\n";
 
 static const char tail[] =
         "_pvesm() {\n"
-        "        local cur prev words cword command='' options='' kind='' more='' at i n=0 positional=()\n"
+        "        local cur prev words cword command='' options='' kind='' more='' value at i n=0 positional=()\n"
         "        local -A values=()\n"
         "        COMPREPLY=()\n"
         "        if declare -F _get_comp_words_by_ref >/dev/null; then\n"
@@ -78,7 +81,10 @@ static const char tail[] =
         "                mapfile -t COMPREPLY < <(compgen -f -- \"$cur\")\n"
         "                return\n"
         "        fi\n"
-        "        COMPREPLY=($(compgen -W \"$more $(_pvesm_words \"$kind\" \"$cur\")\" -- \"$cur\"))\n"
+        "        while IFS= read -r value; do # not compgen, which would run a command in a guest's name\n"
+        "                [[ -n $value ]] && printf -v value %q \"$value\" || continue\n"
+        "                [[ $value != \"$cur\"* ]] || COMPREPLY+=(\"$value\")\n"
+        "        done < <(printf '%s\\n' $more; _pvesm_words \"$kind\" \"$cur\")\n"
         "        if declare -F __ltrim_colon_completions >/dev/null; then __ltrim_colon_completions \"$cur\"; fi\n"
         "        if [[ $kind == volume && ${#COMPREPLY[@]} -eq 1 && ${COMPREPLY[0]} == *: ]]; then compopt -o nospace; "
         "fi\n"
@@ -113,6 +119,26 @@ static void add_names(StrBuf *b)
         strbuf_adds(b, "'\n");
 }
 
+/* What bash offers for a parameter; "-": nothing. Some names mean the same in every command. */
+static const char *get_kind(const Param *p)
+{
+        static const struct {
+                const char *names, *kind;
+        } by_name[] = {
+                { "guest, vms", "guest" },
+                { "userid, users", "user" },
+                { "roleid, role, roles", "role" },
+                { "groupid, groups", "group" },
+        };
+
+        if (p->complete)
+                return p->complete;
+        for (size_t i = 0; i < sizeof(by_name) / sizeof(by_name[0]); i++)
+                if (verb_list_has(by_name[i].names, p->name, strlen(p->name)))
+                        return by_name[i].kind;
+        return "-";
+}
+
 static void add_verb(StrBuf *b, const Verb *v)
 {
         strbuf_adds(b, "        ");
@@ -122,7 +148,7 @@ static void add_verb(StrBuf *b, const Verb *v)
         strbuf_addf(b, "'%s')\n                positional=(", v->name);
         for (const Param *p = v->params; p && p->name; p++)
                 if (p->flags & PARAM_POSITIONAL)
-                        strbuf_addf(b, " '%s'", p->complete ? p->complete : "-");
+                        strbuf_addf(b, " '%s'", get_kind(p));
         strbuf_adds(b, " )\n                options='");
         for (const Param *p = v->params; p && p->name; p++)
                 if (!(p->flags & PARAM_POSITIONAL))
@@ -130,7 +156,7 @@ static void add_verb(StrBuf *b, const Verb *v)
         strbuf_adds(b, "'\n");
         for (const Param *p = v->params; p && p->name; p++)
                 if (!(p->flags & PARAM_POSITIONAL) && (p->complete || p->type != PARAM_BOOLEAN))
-                        strbuf_addf(b, "                values[--%s]='%s'\n", p->name, p->complete ? p->complete : "-");
+                        strbuf_addf(b, "                values[--%s]='%s'\n", p->name, get_kind(p));
         strbuf_adds(b, "                ;;\n");
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/codes.h"
 #include "wire/json-rows.h"
 
 #define WIDTH 80
@@ -30,7 +31,7 @@ static const Subject subjects[] = {
         { "Moving", "move, unmark, drain, undrain, export, import, upload, transfer" },
         { "Backups", "prune-backups, notes, protect, extractconfig" },
         { "Activation", "activate, deactivate, holders, shared-volume, migrate" },
-        { "Nodes", "fence, unfence, fencing, fence-device, separate" },
+        { "Nodes", "node, fence, unfence, fencing, fence-device, separate" },
         { "Users", "user, token, group, role, acl, pool, realm, passwd" },
         { "Monitoring", "doctor, work, alarm, notify, monitor" },
         { "General", "config, option, cert, schema, apiinfo, version, help" },
@@ -126,7 +127,7 @@ static void print_overview(FILE *f)
         }
         (void) fprintf(f,
                        "\nNouns take list, show, add, set and remove, as in `%s snapshot list`.\n"
-                       "`%s help NAME` explains a command, a noun or a subject; --verbose, all.\n",
+                       "`%s help NAME` explains a command, noun, subject or code; --verbose, all.\n",
                        verb_program(), verb_program());
 }
 
@@ -416,6 +417,23 @@ static void explain_group(Cli *c, const char *name, const Verb *v, bool is_verbo
         }
 }
 
+/* Explains a code of `doctor`, such as NO_QUORUM. False if there is no such code. */
+static bool print_code(const char *code)
+{
+        static const char *const labels[CODE_COLUMNS] = { "Code", "Meaning", "First step", "Risk" };
+        AUTO(strlist_deinit) StrList cells = STRLIST_INIT;
+
+        if (code_explain(code, &cells) < 0)
+                return false;
+        for (size_t i = 0; i < cells.n; i++) {
+                if (!cells.items[i][0])
+                        continue;
+                (void) printf("%-*s", NAME_COLUMN, labels[i]);
+                print_wrapped(stdout, cells.items[i], strlen(cells.items[i]), NAME_COLUMN);
+        }
+        return true;
+}
+
 int help_run(Cli *c)
 {
         const char *typed = args_get(&c->args, "command");
@@ -432,6 +450,8 @@ int help_run(Cli *c)
                         explain_all();
                 return CLI_OK;
         }
+        if (print_code(typed))
+                return CLI_OK;
         if (strlist_split(&words, typed, ", ") < 0)
                 return cli_oom();
         r = verb_find((const char *const *) words.items, words.n, &v, &used, &names);

@@ -20,7 +20,7 @@ enum output_format {
 /* How text on standard output looks. Zeroed is what scripts get, which must never change. */
 typedef struct OutputStyle {
         size_t terminal_width; /* 0: no terminal */
-        bool is_human;         /* --human */
+        bool is_human;         /* --human, which is the default on a terminal */
         bool without_header;   /* --noheader of pveum */
 } OutputStyle;
 

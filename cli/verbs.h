@@ -16,7 +16,7 @@
         { .name = "human",       \
           .type = PARAM_BOOLEAN, \
           .flags = PARAM_LOCAL,  \
-          .text = "Print for people: sizes with units, as 1.5 GiB." }
+          .text = "Print sizes with units, as 1.5 GiB. Default: only on a terminal." }
 #define P_END { 0 }
 /* The end of the table of a command that runs on one node. */
 #define P_NODE_END                                                \

@@ -60,6 +60,20 @@ static void show_members(json_object *data)
         table(columns, N(columns), data);
 }
 
+void show_nodes(Cli *c, json_object *data)
+{
+        static const Column columns[] = {
+                { .title = "Node", .key = "node", .fits_title = true },
+                { .title = "State", .key = "status", .fits_title = true },
+                { .title = "CPUs", .key = "maxcpu", .is_right = true, .fits_title = true },
+                { .title = "Memory", .key = "maxmem", .is_right = true, .fits_title = true, .is_bytes = true },
+                { .title = "Used", .key = "mem", .is_right = true, .fits_title = true, .is_bytes = true },
+        };
+
+        (void) c;
+        table(columns, N(columns), data);
+}
+
 /* --- storages of all nodes */
 
 /* The last answer of a silent node may be hours old. */

@@ -8,3 +8,4 @@ void show_doctor(Cli *c, json_object *data);
 void show_upgrade_check(Cli *c, json_object *data);
 /* True for a warning or an error. */
 bool finding_is_problem(json_object *row);
+void show_nodes(Cli *c, json_object *data);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "cli/commands/show-guests.h"
 
+#include "base/macro.h"
 #include "base/shell.h"
 #include "cli/run.h"
 #include "wire/json-rows.h"
@@ -8,19 +9,22 @@
 static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
-        return json_get_string(row, "state") ?: json_get_bool(row, "running", false) ? "running" : "stopped";
+        if (json_get_string(row, "state"))
+                return json_get_string(row, "state");
+        return json_get_bool(row, "running", false) ? "running" : "stopped";
 }
 
 void show_guests(Cli *c, json_object *data)
 {
         static const Column columns[] = {
+                { .title = "Node", .key = "node", .fits_title = true },
                 { .title = "Guest", .key = "id", .fits_title = true },
                 { .title = "Owner", .key = "owner", .fits_title = true },
                 { .title = "State", .cell = cell_state, .fits_title = true },
                 { .title = "Volumes", .key = "volumes" },
         };
+        const size_t first = args_get_bool(&c->args, "all") ? 0 : 1;
 
-        (void) c;
         for (size_t i = 0; i < json_count_rows(data); i++) {
                 json_object *row = json_get_row(data, i), *volumes = json_get(row, "volumes");
                 AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -31,11 +35,11 @@ void show_guests(Cli *c, json_object *data)
                         strbuf_addf(&b, " (%s)", json_get_string(row, "problem"));
                 (void) json_add_string(row, "volumes", b.data ?: "-");
         }
-        output_array(columns, sizeof(columns) / sizeof(columns[0]), data);
+        output_array(columns + first, ELEMENTSOF(columns) - first, data);
 }
 
-/* Adds the guests of offline nodes. A failure is not reported: the list itself is complete. */
-int run_guest_list(Cli *c)
+/* Also names the guests of offline nodes. A failure is not reported: the list itself is complete. */
+static int list_guests_of_node(Cli *c)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(answer_deinit) Answer guests = ANSWER_INIT, stranded = ANSWER_INIT;
@@ -53,4 +57,110 @@ int run_guest_list(Cli *c)
                                json_get_string(row, "id"), json_get_string(row, "node"), word ?: "GUEST");
         }
         return 0;
+}
+
+/* Appends the guests that a route lists. `state`, unless NULL, replaces their own. Returns 0 or an exit code. */
+static int append_guests(Cli *c, const char *path, const char *state, json_object *guests)
+{
+        AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        int r = cli_call(c, "GET", path, NULL, &answer);
+
+        if (r != 0)
+                return r;
+        JSON_EACH (guest, answer.data)
+                if (json_add_string(guest, "state", state) < 0 || json_push(guests, json_object_get(guest)) < 0)
+                        return cli_oom();
+        return 0;
+}
+
+/* If a node does not answer, the guests of the other nodes are still shown, and the command fails. */
+static int list_guests_of_cluster(Cli *c)
+{
+        AUTO(answer_deinit) Answer nodes = ANSWER_INIT;
+        AUTO_JSON *guests = json_object_new_array();
+        int r = cli_call(c, "GET", "/nodes", NULL, &nodes);
+
+        if (r != 0)
+                return r;
+        JSON_EACH (node, nodes.data) {
+                AUTO(freep) char *path = NULL;
+
+                if (!str_eq(json_get_string(node, "status"), "online")) {
+                        (void) fprintf(stderr, "warning: node %s is offline, so the list has only its libvirt guests\n",
+                                       json_get_string(node, "node"));
+                        continue;
+                }
+                if (str_printf(&path, "/nodes/%s/guests", json_get_string(node, "node")) < 0)
+                        return cli_oom();
+                if (append_guests(c, path, NULL, guests) != 0)
+                        r = CLI_FAILED;
+        }
+        if (append_guests(c, "/cluster/guests/stranded", "unknown", guests) != 0)
+                r = CLI_FAILED;
+        if (cli_show(c, guests) != 0)
+                return CLI_FAILED;
+        return r;
+}
+
+int run_guest_list(Cli *c)
+{
+        if (!args_get_bool(&c->args, "all"))
+                return list_guests_of_node(c);
+        if (args_get(&c->args, "node"))
+                return cli_param_error(c, "node", "can't be combined with --all");
+        return list_guests_of_cluster(c);
+}
+
+/* --- one guest */
+
+const char *cell_disk_source(json_object *row, char buf[OUTPUT_CELL_SIZE])
+{
+        (void) buf;
+        if (json_get_string(row, "volume"))
+                return json_get_string(row, "volume");
+        return json_get_string(row, "path") ?: "-";
+}
+
+void show_guest(Cli *c, json_object *data)
+{
+        static const char *const keys[] = { "id", "name", "uuid", "node", "owner", "pid", "lock", "problem", NULL };
+        static const Column columns[] = {
+                { .title = "Disk", .key = "key", .fits_title = true },
+                { .title = "Role", .key = "role", .fits_title = true },
+                { .title = "Format", .key = "format", .fits_title = true },
+                { .title = "Volume", .cell = cell_disk_source },
+        };
+        AUTO_JSON *summary = json_object_new_object();
+        char buf[OUTPUT_CELL_SIZE];
+
+        (void) c;
+        if (json_copy_members(summary, data, keys) < 0 ||
+            json_add_string(summary, "state", cell_state(data, buf)) < 0) {
+                (void) cli_oom();
+                return;
+        }
+        (void) output_object(stdout, summary);
+        (void) putchar('\n');
+        output_array(columns, ELEMENTSOF(columns), json_get(data, "disks"));
+}
+
+int run_guest_show(Cli *c)
+{
+        static const char *const keys[] = { "id", "uuid", "name" };
+        AUTO(answer_deinit) Answer guests = ANSWER_INIT;
+        int r = run_find_guest(c);
+
+        if (r != 0)
+                return r;
+        r = cli_call_verb(c, &guests);
+        if (r != 0)
+                return r;
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+                json_object *guest = json_find_row(guests.data, keys[i], args_get(&c->args, "guest"));
+
+                if (guest)
+                        return cli_show(c, guest);
+        }
+        return cli_error("node %s has no guest '%s': see 'pvesm guest list'", args_get(&c->args, "node"),
+                         args_get(&c->args, "guest"));
 }

@@ -35,12 +35,6 @@ static void show_xml(Cli *c, json_object *data)
         (void) puts(json_object_get_string(data) ?: "");
 }
 
-static const char *cell_source(json_object *row, char buf[OUTPUT_CELL_SIZE])
-{
-        (void) buf;
-        return json_get_string(row, "volume") ?: json_get_string(row, "path") ?: "-";
-}
-
 static const char *cell_possible(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
@@ -51,7 +45,7 @@ static void show_migration_check(Cli *c, json_object *data)
 {
         static const Column columns[] = {
                 { .title = "Disk", .key = "key", .fits_title = true },
-                { .title = "Volume", .cell = cell_source, .fits_title = true },
+                { .title = "Volume", .cell = cell_disk_source, .fits_title = true },
                 { .title = "Possible", .cell = cell_possible, .fits_title = true },
                 { .title = "Reason", .key = "reason" },
         };
@@ -125,6 +119,14 @@ static int run_on_its_node(Cli *c)
 #define P_GUEST { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." }
 #define P_SNAPNAME { .name = "snapname", .flags = POS, .text = "Name of the snapshot." }
 
+static const Param list_params[] = {
+        { .name = "all", .type = PARAM_BOOLEAN, .flags = PARAM_LOCAL, .text = "List the guests of all nodes." },
+        P_NODE_END,
+};
+static const Param show_params[] = {
+        { .name = "guest", .flags = POS | PARAM_LOCAL, .text = "VMID, name or UUID of a guest on any node." },
+        P_NODE_END,
+};
 static const Param guest_params[] = { P_GUEST, P_NODE_END };
 static const Param export_params[] = {
         P_GUEST,
@@ -202,12 +204,20 @@ static const Param policy_params[] = {
 const Verb guest_verbs[] = {
         { .name = "guest list",
           .text = "List the guests of a node and their volumes.",
-          .params = node_params,
+          .params = list_params,
           .method = "GET",
           .path = NODE "/guests",
           .show = show_guests,
           .run = run_guest_list,
-          .empty = "The node has no guests." },
+          .empty = "No guests were found." },
+        { .name = "guest show",
+          .text = "Show a guest's node, state and disks.",
+          .params = show_params,
+          .flags = VERB_EXACT,
+          .method = "GET",
+          .path = NODE "/guests",
+          .show = show_guest,
+          .run = run_guest_show },
         { .name = "guest start",
           .text = "Start a libvirt guest.",
           .params = guest_params,

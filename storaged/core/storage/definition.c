@@ -551,6 +551,22 @@ static void warn_of_unreached(const Edit *e, json_object *list)
                 (void) json_push(list, json_object_new_string(text));
 }
 
+/* A node that is no member is probably a typing mistake, but it may also join later. */
+static void warn_of_unknown_nodes(const Edit *e, json_object *list)
+{
+        const StorageConfig *s = config_find(e->after, e->id);
+
+        for (size_t i = 0; s && i < s->nodes.n; i++) {
+                const char *node = s->nodes.items[i];
+                AUTO(freep) char *text = NULL;
+
+                if (str_eq(node, e->core->node) || membership_find(e->core->members, node))
+                        continue;
+                if (str_printf(&text, "node '%s' is not a member of the cluster", node) >= 0)
+                        (void) json_push(list, json_object_new_string(text));
+        }
+}
+
 /* What the administrator should know about a change that was made. */
 static void edit_add_warnings(const Edit *e, json_object *data)
 {
@@ -558,6 +574,7 @@ static void edit_add_warnings(const Edit *e, json_object *data)
 
         warn_of_twins(e, list);
         warn_of_unreached(e, list);
+        warn_of_unknown_nodes(e, list);
         if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)
                 (void) json_object_array_add(list, json_object_new_string(e->sharing.warning));
         for (size_t i = 0; list && i < e->defining.warnings.n; i++)

@@ -67,7 +67,9 @@ class People(DaemonTest):
     def test_human(self):
         self.d.pvesm("alloc", "st", "100", "", "1.5G")
         self.assertRegex(self.d.pvesm("list", "st", "--human").lines[1], r" images +1\.5 GiB 100$")
-        self.assertRegex(self.terminal("list", "st")[1], r" images +1610612736 100$")
+        self.assertRegex(self.terminal("list", "st")[1], r" images +1\.5 GiB 100$")
+        self.assertRegex(self.terminal("list", "st", "--human", "0")[1], r" images +1610612736 100$")
+        self.assertRegex(self.d.pvesm("list", "st").lines[1], r" images +1610612736 100$")
         lines = self.d.pvesm("status", "--storage", "st", "--human").lines
         self.assertEqual(lines[0].split(), ["Name", "Type", "Status", "Total", "Used", "Available", "%"])
         self.assertRegex(lines[1], r"active( +[\d.]+ [KMGT]iB){3} ")
@@ -214,11 +216,47 @@ class People(DaemonTest):
             for action in actions.split(", "):
                 self.assertIn("USAGE: pveum", self.pveum(f"help {noun} {action}").out)
 
+    def completed(self, line):
+        script = f'. <(pvesm --dump-completion); COMP_WORDS=(pvesm {line}) COMP_CWORD={len(line.split())}; _pvesm; echo ${{COMPREPLY[*]}}'
+        return sorted(run("bash", "-c", script, env=dict(self.d.env, PATH=f"{BUILD}:{os.environ['PATH']}")).out.split())
+
+    def add_guest(self):
+        self.d.pvesm("alloc", "st", "100", "vm-100-disk-0.qcow2", "1M")
+        os.makedirs(f"{self.root}/etc/pve/nodes/n1/qemu-server", exist_ok=True)
+        with open(f"{self.root}/etc/pve/nodes/n1/qemu-server/100.conf", "w", encoding="utf-8") as f:
+            f.write(f"name: web\nscsi0: {DISK}\n")
+
     def test_completion_offers_nouns_and_arguments(self):
-        for line, wanted in (("snapshot r", "rollback remove"), ("move l", "local: list"), ("move s", "st:"), ("fencing a", "add"), ("dels", "")):
-            script = f'. <(pvesm --dump-completion); COMP_WORDS=(pvesm {line}) COMP_CWORD={len(line.split())}; _pvesm; echo ${{COMPREPLY[*]}}'
-            found = run("bash", "-c", script, env=dict(self.d.env, PATH=f"{BUILD}:{os.environ['PATH']}")).out
-            self.assertEqual(sorted(found.split()), sorted(wanted.split()))
+        self.add_guest()
+        for line, wanted in (("snapshot r", "rollback remove"), ("move l", "local: list"), ("move s", "st:"), ("fencing a", "add"), ("dels", ""),
+                             ("guest show 1", "100"), ("user set r", "root@pam"), ("acl add / --roles No", "NoAccess")):
+            self.assertEqual(self.completed(line), sorted(wanted.split()))
+
+    def test_completion_quotes_a_name_instead_of_running_it(self):
+        run("install", "-D", "/dev/null", f"{self.path}/snippets/a$(id)")
+        self.assertEqual(self.completed("free st:"), [r"st:snippets/a\$\(id\)"])
+
+    def test_nodes_and_guests_are_shown(self):
+        self.add_guest()
+        self.assertRegex(self.terminal("node", "list")[1], r"^n1 +online +\d+( +[\d.]+ [MGT]iB){2}$")
+        self.assertRegex(self.d.pvesm("guest", "list", "--all").lines[1], rf"^n1 +100 .* stopped +{DISK}$")
+        self.assertEqual(self.d.pvesm("guest", "list").lines[0].split(), ["Guest", "Owner", "State", "Volumes"])
+        self.assertRegex(self.d.pvesm("guest", "show", "100").out, rf"(?s)node: +n1\n.*state: +stopped\n.*scsi0 +disk .*{DISK}")
+        self.assertEqual(self.d.pvesm("guest", "show", "web", "--output-format", "json").json["volumes"], [DISK])
+        self.cli_refused(self.d.pvesm("guest", "show", "none", "--node", "n1", check=False), 255, "has no guest 'none'")
+
+    def test_an_unknown_node_gets_a_warning(self):
+        self.assertIn("node 'n9' is not a member", self.d.pvesm("set", "st", "--nodes", "n1,n9").err)
+        self.assertEqual(self.d.pvesm("set", "st", "--nodes", "n1").err, "")
+
+    def test_version_and_codes_need_no_daemon(self):
+        version = self.d.get("/version")["version"]
+        self.d.stop()
+        self.assertEqual(self.pveum("--version").out, f"pveum (storaged) {version}\n")
+        self.assertRegex(self.d.pvesm("help", "NODE_OFFLINE").out, r"Meaning +Corosync does not see that node.\nFirst step +`ping NODE`.*\nRisk ")
+        self.assertIn("Both sides of a split", self.d.pvesm("help", "NO_MAJORITY").out)
+        self.assertIn("found nothing", self.d.pvesm("help", "QUORATE").out)
+        self.cli_refused(self.d.pvesm("help", "NO_SUCH_CODE", check=False), 2)
 
     def test_lab_run_ends_while_its_input_is_open(self):
         script = """if True:

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The program contains the manual's page of codes, so that the help works without an installed manual. */
+#include "cli/codes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define GOOD_CODES_HEADING "## All is well"
+
+extern const char codes_page[];
+__asm__(".pushsection .rodata\n"
+        ".globl codes_page\n"
+        ".hidden codes_page\n"
+        "codes_page: .incbin \"docs/codes.md\"\n"
+        ".byte 0\n"
+        ".popsection");
+
+/* Appends one cell of a table. The link "[text](page)" becomes "text (page)". */
+static int add_cell(StrList *cells, const char *begin, const char *end)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        bool is_command = false;
+
+        for (const char *p = begin; p < end; p++) {
+                is_command ^= *p == '`';
+                if (*p == '\\' && p[1] == '|')
+                        continue;
+                if (is_command || !strchr("[]*", *p))
+                        strbuf_addc(&text, *p);
+                else if (*p == ']')
+                        strbuf_addc(&text, ' ');
+        }
+        if (strbuf_error(&text) < 0)
+                return -ENOMEM;
+        return strlist_adds(cells, text.data ?: "");
+}
+
+static int split_row(const char *row, StrList *cells)
+{
+        const char *end;
+
+        for (const char *bar = row; cells->n < CODE_COLUMNS && (end = strstr(bar, " |")); bar = end + 1)
+                if (add_cell(cells, bar + 2, end) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int code_explain(const char *code, StrList *ret)
+{
+        AUTO(freep) char *quoted = NULL;
+
+        if (str_printf(&quoted, "`%s`", code) < 0)
+                return -ENOMEM;
+        for (const char *row = codes_page; (row = strstr(row, "\n| `")); row++) {
+                const char *names = row + 2;
+
+                if (memmem(names, strcspn(names, "|"), quoted, strlen(quoted)))
+                        return split_row(row + 1, ret);
+        }
+        if (!strstr(strstr(codes_page, GOOD_CODES_HEADING) ?: "", quoted))
+                return -ENOENT;
+        if (strlist_adds(ret, quoted) < 0)
+                return -ENOMEM;
+        return strlist_adds(ret, "A check was made and found nothing.");
+}
