@@ -108,7 +108,7 @@ test('Friday: a node is lost', async ({ page }) => {
   await see(problems(page), 'n3 is offline: web was restarted; wiki was not restarted');
   await checkThemes(page, 'lost-node');
   await press(link(page, 'Guests'));
-  await see(problems(page), 'The guests of n3 are not in this list');
+  await see(problems(page), 'The state of the guests on n3 is not known');
   await see(page, /running; no answer from n3/);
   await button(page, 'Start on another node').waitFor();
   await checkThemes(page, 'stranded');

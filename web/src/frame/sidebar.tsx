@@ -5,7 +5,6 @@ import { word } from '../i18n/words';
 import { StateIcon } from '../parts/state';
 import { Ago } from '../parts/time';
 import { PageContext, PageSidebar, PageSidebarBody } from '../pf';
-import { useStorageRows } from '../views/storages/use-storages';
 import { About } from './about';
 import { type Place, PLACES } from './places';
 import { t } from './texts';
@@ -42,8 +41,7 @@ function Count({ useAttention }: Required<Pick<Place, 'useAttention'>>) {
   );
 }
 
-function Offline({ node }: { node: string }) {
-  const since = useStorageRows().data?.find((row) => row.node === node)?.node_since;
+function Offline({ since }: { since: number | undefined }) {
   return (
     <span className="count">
       {word('offline')}
@@ -74,10 +72,10 @@ export function Sidebar() {
           </ul>
           <b id="nodes">{word('nodes')}</b>
           <ul aria-labelledby="nodes">
-            {nodes.map(({ name, online }) => (
+            {nodes.map(({ name, online, since }) => (
               <Entry key={name} to={path`/nodes/${name}`} isAway={!online}>
                 {name}
-                {!online && <Offline node={name} />}
+                {!online && <Offline since={since} />}
               </Entry>
             ))}
           </ul>

@@ -89,10 +89,10 @@ export const t = catalogue({
     'Тут з’являються машини libvirt, Proxmox VE і QEMU. storaged їх не створює.',
   ],
   missing: [
-    'The guests of {node} are not in this list',
-    'Die Gäste von {node} fehlen in dieser Liste',
-    '此列表不包含 {node} 的客户机',
-    'У цьому списку немає машин вузла {node}',
+    'The state of the guests on {node} is not known',
+    'Der Zustand der Gäste auf {node} ist unbekannt',
+    '{node} 上客户机的状态未知',
+    'Стан машин на вузлі {node} невідомий',
   ],
   filterHint: [
     'Guest, node or storage',

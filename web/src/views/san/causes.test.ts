@@ -95,3 +95,14 @@ test('paths that the kernel has deleted are missed', () => {
   Object.assign(example.lun(1).nodes.hv02 ?? {}, { n_paths: 2, n_active: 2 });
   expect(kinds(example)).toEqual(['fewerPaths']);
 });
+
+test('a missing map is a fault only once the LUN is in use', () => {
+  const example = exampleSan({ luns: 1 });
+  for (const lun of example.san.luns) {
+    Object.assign(lun, { content: 'none', storages: [] });
+    for (const view of Object.values(lun.nodes)) view.state = 'nomap';
+  }
+  expect(kinds(example)).toEqual([]);
+  for (const lun of example.san.luns) lun.storages = ['ibm'];
+  expect(kinds(example)).toEqual(['other']);
+});

@@ -36,6 +36,9 @@ export const largestSize = (lun: Lun) => Math.max(0, ...Object.values(lun.nodes)
 
 export const isFree = (lun: Lun) => lun.content === 'none' && !lun.storages?.length && !lun.held;
 
+/** A LUN that nothing uses yet. Multipath maps it only once it is allowed, which its setup does. */
+const isNew = (lun: Lun) => isFree(lun) && Object.values(lun.nodes).every(({ state }) => state === 'nomap');
+
 export const isBad = (state: State) => state === 'warning' || state === 'gone';
 
 export interface Cell {
@@ -49,11 +52,12 @@ export interface Cell {
 export function cellsOf(lun: Lun, nodes: SanNode[]): Cell[] {
   const expected = mostPaths(lun);
   const size = largestSize(lun);
+  const goodState = isNew(lun) ? 'nomap' : 'ok';
   return nodes.map(({ node, online }) => {
     const view = lun.nodes[node];
     if (!view) return { node, state: online ? 'gone' : 'off', up: 0, expected };
-    const isUnusable = view.n_active === 0 || view.state === 'nomap';
-    const isWhole = view.state === 'ok' && view.n_active === expected && view.size === size;
+    const isUnusable = view.n_active === 0 || (view.state === 'nomap' && view.state !== goodState);
+    const isWhole = view.state === goodState && view.n_active === expected && view.size === size;
     return { node, state: isUnusable ? 'gone' : isWhole ? 'ok' : 'warning', up: view.n_active, expected };
   });
 }
