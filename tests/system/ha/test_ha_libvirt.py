@@ -1204,6 +1204,31 @@ class Libvirt(LibvirtCase):
             owner = self.n2 if self.n2.has("web") else self.n3
             self.cli_refused(owner.virsh("start", "web", check=False), text="ha-manager set vm:web --state started")
 
+    def test_a_renamed_guest_stays_the_same_resource(self):
+        self.ha("add", "vm:web", "--state", "stopped")
+        self.wait(lambda: self.record("web").get("guarded"), "it is adopted")
+        self.n1.virsh("domrename", "web", "store")
+        self.wait(lambda: "domain store" in self.ha("config").out, "HA has followed")
+        self.n1.virsh("domrename store shop; start shop")
+        self.assertIn("vm:web", Path(self.n1.root, "run/storaged-guard/state.json").read_text())
+        self.wait(lambda: self.record("web").get("state") == "started", "HA has followed the start")
+        self.wait_reported()
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.runs("shop") or self.n3.runs("shop"), "it has failed over")
+        self.assertEqual([n.name for n in self.nodes if n.has("web") or n.has("store")], [])
+
+    def test_the_first_resource_does_not_reboot_a_node_that_has_returned_from_a_fence(self):
+        self.n3.d.pvesm("activate", self.n3.d.alloc("shared", 101, size="1M"))
+        self.n3.wait_unlocked()
+        self.n3.lose_power()
+        self.wait(lambda: "node 'n3' is fenced from" in self.n1.d.log + self.n2.d.log, "it is fenced automatically")
+        self.n3.power_on()
+        self.wait(lambda: "run `pvesm unfence n3`" in self.ha("add", "vm:web", check=False).err, "the resource is refused")
+        self.wait(lambda: self.n1.d.pvesm("unfence", "n3", check=False).rc == 0, "the advice works")
+        self.add()
+        self.assertFalse(self.resets)
+
     def test_what_users_do_with_virsh(self):
         local = Path(self.tmp, "local.raw")
         local.write_bytes(bytes(1 << 20))

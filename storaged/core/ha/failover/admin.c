@@ -191,6 +191,23 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         return r;
 }
 
+int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        const struct storaged_pair pair = { "domain", name };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+        int other, r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        other = ha_store_find(&s, name);
+        if (other != HA_NONE && other != ha_store_find(&s, id))
+                return error_set(err, -EEXIST, "'%s' is already the HA resource %s: rename it with virsh domrename",
+                                 name, s.policy.resources[other].section->id);
+        r = apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err);
+        return r < 0 ? r : write_texts(j, &s, &t, err);
+}
+
 /* --- commands */
 
 int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struct storaged_error *err)

@@ -14,3 +14,5 @@ int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err);
 
 /* The index of a node, or -EINVAL with `err` at `param`. */
 int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struct storaged_error *err);
+/* Sets the `domain` of a resource whose guest was renamed. Users can't change that option. */
+int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_error *err);

@@ -28,3 +28,5 @@ enum ha_shutdown_phase {
 
 /* The node is shutting down. It starts no HA guest until its next boot. */
 void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata);
+/* Whether the agent itself is starting that domain. */
+bool ha_agent_is_starting(Core *c, const char *name);

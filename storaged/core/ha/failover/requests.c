@@ -79,11 +79,55 @@ static int await_agent(Job *j, struct storaged_error *err)
         return r;
 }
 
+/* The resource whose domain has just been renamed to `name`, or from it. Borrowed, or NULL. */
+static Resident *find_renamed(const Core *c, const char *name)
+{
+        const HaUuid uuid = ha_uuid_read_local(c, name);
+        Resident *r;
+
+        if (!c->ha_agent)
+                return NULL;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                const bool has_name = str_eq(r->guest.name, name);
+                const bool is_suspect = has_name || !r->uuid.text[0] || str_eq(r->uuid.text, uuid.text);
+                AUTO(freep) char *new_name = is_suspect ? resident_find_new_name(r) : NULL;
+
+                if (new_name && (has_name || str_eq(new_name, name)))
+                        return r;
+        }
+        return NULL;
+}
+
+/* The gate goes by names, so a start right after `virsh domrename` waits until the agent has followed. */
+static int await_rename(Job *j, const char *name, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
+        Resident *r;
+        int n = 0;
+
+        while (n >= 0 && (r = find_renamed(job_get_core(j), name))) {
+                if (now_usec() > end_usec)
+                        return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
+                                         r->guest.id);
+                r->is_stale = true;
+                duty_want(r->core, &ha_agent_duty, 0);
+                n = job_sleep(j, POLL_USEC, err);
+        }
+        return n;
+}
+
+bool ha_agent_is_starting(Core *c, const char *name)
+{
+        return choose_entry(c, name) == HA_ENTRY_START;
+}
+
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         int r = await_agent(j, err);
 
+        if (r >= 0)
+                r = await_rename(j, name, err);
         if (r < 0)
                 return r;
         /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */

@@ -323,8 +323,10 @@ static bool may_be_starting(const Resident *r)
 /* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
 static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
 {
-        int n;
+        int n = job_resident_follow_rename(j, r, err);
 
+        if (n < 0)
+                return n;
         is_thorough &= !is_libvirt_silent(r) || may_be_starting(r);
         n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
         if (n >= 0 && resident_is_domain(r))
@@ -378,8 +380,10 @@ static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_er
 static int synchronize(Job *j, Resident *r, struct storaged_error *err)
 {
         FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
-        int n;
+        int n = job_resident_follow_rename(j, r, err);
 
+        if (n < 0)
+                return n;
         if (resident_has_namesake(r))
                 return error_set(err, -EEXIST,
                                  "node '%s' has another domain named '%s': rename it with virsh domrename",

@@ -137,3 +137,10 @@ bool manual_start_is_wanted(const Resident *r);
 int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err);
 /* Whether the order to stop the guest was meant for its previous process. */
 bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r);
+
+/* --- rename.c */
+
+/* The name that `virsh domrename` has given to its domain, unless HA has followed; or NULL. The caller frees it. */
+char *resident_find_new_name(const Resident *r);
+/* Gives the resource and the cluster's definition that name. */
+int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err);

@@ -10,6 +10,7 @@
 #include "core/fencing/upkeep.h"
 #include "core/guest/ha-volumes.h"
 #include "core/nodes/everywhere.h"
+#include "core/nodes/fenced.h"
 #include "core/nodes/releases.h"
 #include "core/pve/host.h"
 #include "core/storage/definition.h"
@@ -106,14 +107,34 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
         return ha_hazards_find(&setup, ret) < 0 ? error_oom(err) : 0;
 }
 
+/* HA reboots a fenced node. One that was fenced while HA was not in charge may have returned, and run guests. */
+static int check_returned_nodes(const Core *c, const HaView *v, const char *what, struct storaged_error *err)
+{
+        if (ha_is_used(c) && v->store.mode == HA_ARMED)
+                return 0;
+        for (int i = 0; i < v->store.policy.n_nodes; i++) {
+                const char *node = v->store.policy.nodes[i];
+
+                if (fenced_has(v->roster.fenced, node) && roster_is_online(c, node) &&
+                    v->store.nodes[i].state != HA_NODE_DOWN)
+                        return error_set(
+                                err, -EBUSY,
+                                "can't %s: node '%s' is still fenced, so HA would reboot it: run `pvesm unfence %s`",
+                                what, node, node);
+        }
+        return 0;
+}
+
 int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
         int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
 
-        if (r < 0 || hazards.n == 0)
+        if (r < 0)
                 return r;
+        if (hazards.n == 0)
+                return check_returned_nodes(job_get_core(j), &v, what, err);
         return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);
 }
 
