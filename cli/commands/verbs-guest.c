@@ -133,6 +133,15 @@ static const Param export_params[] = {
         { .name = "directory", .flags = POS, .text = "The absolute path of a new or empty directory on its node." },
         P_NODE_END,
 };
+static const Param recover_params[] = {
+        P_GUEST,
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .text = "State that its node is powered off, and that it has not switched to a copy of a disk. If the node "
+                  "still runs, the disks can be corrupted." },
+        { .name = "start", .type = PARAM_BOOLEAN, .text = "0: only define it and take its disks; default: 1." },
+        P_NODE_END,
+};
 static const Param snapshot_params[] = { P_GUEST, P_SNAPNAME, P_NODE_END };
 static const Param snapshot_remove_params[] = {
         P_GUEST,
@@ -227,7 +236,7 @@ const Verb guest_verbs[] = {
           .run = run_on_its_node },
         { .name = "guest recover",
           .text = "Start the libvirt guest of an offline node here.",
-          .params = guest_params,
+          .params = recover_params,
           .flags = VERB_EXACT,
           .method = "POST",
           .path = NODE "/qemu/{guest}/status/recover",

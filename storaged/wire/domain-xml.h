@@ -5,6 +5,7 @@
 
 #define DOMAIN_UUID_SIZE 37
 #define DOMAIN_STATUS_MAX (16u << 20)
+#define EXPORT_DEFINITION "domain.xml" /* in the directory of an export */
 
 /* An image is a path, or the name of a volume in a pool or on the network. */
 typedef struct DomainDisk {

@@ -10,10 +10,12 @@
 #include "core/guest/new-disk.h"
 #include "core/guest/places.h"
 #include "core/guest/policy.h"
+#include "core/guest/recover.h"
 #include "core/guest/resume.h"
 #include "core/guest/stranded.h"
 #include "core/hook/hook.h"
 #include "core/job/record.h"
+#include "core/migration/autostart.h"
 #include "wire/json.h"
 
 static bool shows_volid(const Request *r, json_object *volid)
@@ -241,6 +243,8 @@ static void run_command(Request *r, const char *guest)
 {
         const char *directory = request_get(r, "directory");
 
+        if (r->route->op == GUEST_STOP || r->route->op == GUEST_SHUTDOWN)
+                autostart_cancel(r->core, guest);
         if (directory && directory[0] != '/')
                 request_fail_status(r, 400, "directory", "expected an absolute path");
         else
@@ -260,8 +264,19 @@ static void list_stranded(Request *r)
 
 static void recover(Request *r)
 {
-        run_command(r, request_get(r, "guest"));
+        const RecoverOptions options = { .is_forced = params_get_bool(&r->params, "force", false),
+                                         .only_defines = !params_get_bool(&r->params, "start", true) };
+
+        recover_begin(r->core, request_get(r, "guest"), options, r->user, request_on_reply, r);
 }
+
+static const ParamSpec recover_params[] = {
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .description = "State that its node is powered off, and that it has not switched to a copy of a disk." },
+        { .name = "start", .type = PARAM_BOOLEAN, .description = "0: only define it and take its disks; default: 1." },
+        { 0 },
+};
 
 static const ParamSpec export_params[] = {
         { .name = "directory",
@@ -286,9 +301,9 @@ const Route guest_routes[] = {
         { "POST", "/nodes/{node}/qemu/{guest}/export", export_params, .permission = PERMIT_ROOT,
           .description = "Writes the definition and the disks of a running libvirt guest to a directory.",
           .handler = handle_command, .op = GUEST_EXPORT },
-        { "POST", "/nodes/{node}/qemu/{guest}/status/recover", .permission = PERMIT("/", PRIV_SYS_MODIFY),
-          .description = "Starts the libvirt guest of an offline node on this one.", .handler = recover,
-          .op = GUEST_RECOVER },
+        { "POST", "/nodes/{node}/qemu/{guest}/status/recover", recover_params,
+          .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Starts the libvirt guest of an offline node on this one.", .handler = recover },
         { "GET", "/cluster/guests/stranded", .permission = PERMIT_FILTERED,
           .description = "The libvirt guests of offline nodes, except those under HA.", .handler = list_stranded },
         { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,

@@ -5,7 +5,6 @@
 #include "core/guest/domain.h"
 #include "core/guest/export.h"
 #include "core/guest/inventory.h"
-#include "core/guest/stranded.h"
 #include "core/ha/store/store.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -49,8 +48,6 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
         const Guest *g = r < 0 ? NULL : inventory_find_named(&guests, name);
 
         (void) ret;
-        if (command == GUEST_RECOVER)
-                return r ?: job_stranded_start(j, name, err);
         if (!g)
                 return r
                                ?: error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
@@ -72,7 +69,7 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
 void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,
                          const char *user, reply_fn fn, void *userdata)
 {
-        static const char *const names[] = { "qmstart", "qmshutdown", "qmstop", "qmexport", "qmstart" };
+        static const char *const names[] = { "qmstart", "qmshutdown", "qmstop", "qmexport" };
         json_object *args =
                 json_with(TEXTS("guest", guest, "directory", directory), "command", json_object_new_uint64(command));
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The tasks behind `guest start`, `shutdown`, `stop`, `export` and `recover`, for libvirt's guests on this node. */
+/* The tasks behind `guest start`, `shutdown`, `stop` and `export`, for libvirt's guests on this node. */
 #include "core/job/job.h"
 
-enum guest_command { GUEST_START, GUEST_SHUTDOWN, GUEST_STOP, GUEST_EXPORT, GUEST_RECOVER };
+enum guest_command { GUEST_START, GUEST_SHUTDOWN, GUEST_STOP, GUEST_EXPORT };
 
 /* `directory`: of an export, else NULL. Replies with a UPID. */
 void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,

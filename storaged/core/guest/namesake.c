@@ -23,3 +23,13 @@ int namesake_check(const Inventory *guests, const Guest *found, const char *name
         }
         return 0;
 }
+
+int namesake_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err)
+{
+        INVENTORY_EACH (other, guests)
+                if (guest_has_name(other, name) && other->uuid && !is_same_guest(found, other))
+                        return error_set(err, -ENOTUNIQ,
+                                         "nodes %s and %s both have a guest '%s': use its UUID, %s or %s", found->node,
+                                         other->node, name, found->uuid, other->uuid);
+        return 0;
+}

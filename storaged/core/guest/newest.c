@@ -94,6 +94,8 @@ static uint64_t get_size(Job *j, const char *volid)
 /* Any file of the same size looks like a copy, such as a backup. So that guess serves only without better evidence. */
 static bool may_have_unknown_copy(const KnownLayers *known)
 {
+        if (known->is_vouched_for)
+                return false;
         return known->lost_s > 0 && !(known->has_guards_note && known->published_s + PUBLISH_S >= known->lost_s);
 }
 
@@ -143,7 +145,22 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
         return 0;
 }
 
-/* Keeps those in answer["copies"] that no guest is known to have. A move's mark says which of its volumes counts. */
+/* Whether the file lies on a storage for backups, and on none for disks. */
+static bool is_among_backups(const Core *c, const char *file)
+{
+        uint32_t contents = 0;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const char *top = storage_config_get(c->config->storages[i], "path");
+                const char *rest = top ? str_skip(file, top) : NULL;
+
+                if (rest && (rest[0] == '/' || str_ends_with(top, "/")))
+                        contents |= c->config->storages[i]->contents;
+        }
+        return (contents & STORAGED_CONTENT_BACKUP) && !(contents & STORAGED_CONTENT_IMAGES);
+}
+
+/* Drops backups and other guests' disks from answer["copies"]. A move's mark says which of its volumes counts. */
 static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_object *answer,
                                struct storaged_error *err)
 {
@@ -155,11 +172,23 @@ static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_ob
         if (r >= 0 && json_count_rows(copies) > 0 && disk->volid)
                 r = job_guest_volume_state(j, disk->volid, &state, err);
         for (size_t i = json_count_rows(copies); r >= 0 && i-- > 0;) {
-                r = state.is_moving ? 1 : is_taken(j, g, &all, json_object_get_string(json_get_row(copies, i)), err);
+                const char *file = json_object_get_string(json_get_row(copies, i));
+                const bool is_backup =
+                        is_among_backups(job_get_core(j), file) && !is_among_backups(job_get_core(j), disk->path);
+
+                r = state.is_moving || is_backup ? 1 : is_taken(j, g, &all, file, err);
                 if (r > 0)
                         (void) json_object_array_del_idx(copies, i, 1);
         }
         return MIN(r, 0);
+}
+
+static int refuse_overlay(const char *overlay, const char *slot, const char *node, struct storaged_error *err)
+{
+        return error_set(err, -ENOTUNIQ,
+                         "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
+                         "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
+                         overlay, slot, node);
 }
 
 int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
@@ -181,11 +210,8 @@ int newest_judge(const Need *disk, const KnownLayers *known, json_object *found,
                         "with `virsh edit` on node '%s'; otherwise %s",
                         copy, disk->slot, node, known->override);
         if (overlay && !json_get_bool(found, "certain", false))
-                return error_set(err, -ENOTUNIQ,
-                                 "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
-                                 "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
-                                 overlay, disk->slot, node);
-        if (is_accounted_for(known, found))
+                return refuse_overlay(overlay, disk->slot, node, err);
+        if (known->is_vouched_for || is_accounted_for(known, found))
                 return 0;
         if (json_get(found, "unsearched"))
                 return error_set(err, -EIO,
@@ -214,5 +240,19 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
                 if (json_add_string(tops, disk->slot, json_get_string(found, "overlay")) < 0)
                         return error_oom(err);
         }
+        return 0;
+}
+
+int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err)
+{
+        AUTO_JSON *tops = json_object_new_object();
+        int r = tops ? job_newest_find(j, g, known, tops, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        GUEST_EACH_NEED (disk, g)
+                if (json_get(tops, disk->slot))
+                        return refuse_overlay(json_get_string(tops, disk->slot), disk->slot, job_get_core(j)->node,
+                                              err);
         return 0;
 }

@@ -15,6 +15,7 @@ typedef struct KnownLayers {
         const char *override;   /* how an administrator says that the definition is right */
         bool was_taking_snapshot;
         bool has_guards_note; /* so `mirrors` also covers the last seconds of its node */
+        bool is_vouched_for;  /* only an overlay or a newer base still speaks against the definition */
 } KnownLayers;
 
 /*
@@ -27,3 +28,5 @@ int newest_judge(const Need *disk, const KnownLayers *known, json_object *found,
                  struct storaged_error *err);
 /* Searches, and judges each disk. `tops` gets {SLOT: the overlay on which it has to continue}. */
 int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err);
+/* The same for a caller that does not change the definition: any newer overlay is -ENOTUNIQ. */
+int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err);

@@ -35,20 +35,11 @@ void portable_deinit(Portable *p)
         strlist_deinit(&p->shared);
 }
 
-int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
+/* Fills in all but the domain, from the description of its guest. */
+static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        AUTO_JSON *answer = NULL;
-        int r = job_domain_read(j, name, &ret->domain, err);
 
-        if (r >= 0)
-                r = job_guest_domain(j,
-                                     &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
-                                     &answer, err);
-        if (r < 0)
-                return r;
-        if (!answer)
-                return error_set(err, -ESRCH, "guest %s is no longer defined", name);
         if (guest_from_json(answer, &ret->guest) < 0)
                 return error_oom(err);
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -60,6 +51,35 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
                                          n->path);
         return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
+}
+
+int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_read(j, name, &ret->domain, err);
+
+        if (r >= 0)
+                r = job_guest_domain(j,
+                                     &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
+                                     &answer, err);
+        if (r < 0)
+                return r;
+        if (!answer)
+                return error_set(err, -ESRCH, "guest %s is no longer defined", name);
+        return complete(j, answer, ret, err);
+}
+
+int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
+        int r;
+
+        ret->domain.is_persistent = true;
+        if (str_set(&ret->domain.xml, xml) < 0 || json_add_string(args, "guest", name) < 0 ||
+            json_add_string(args, "xml", xml) < 0)
+                return error_oom(err);
+        r = job_domain_call(j, "read-event", NULL, args, &answer, err);
+        return r < 0 ? r : complete(j, answer, ret, err);
 }
 
 /* --- what ties it to its node */

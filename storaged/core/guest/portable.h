@@ -16,6 +16,8 @@ typedef struct Portable {
 void portable_deinit(Portable *p);
 /* Fills a zeroed one. -ESRCH: there is no such domain. */
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
+/* The same for a definition that this node's libvirt does not have. */
+int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err);
 /* Whether any node's copy of this local volume will do: it is an ISO image or a snippet. */
 bool portable_is_interchangeable(const char *volid);
 /* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. */

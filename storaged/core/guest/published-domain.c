@@ -13,6 +13,7 @@
 #include "core/guest/definitions.h"
 #include "core/guest/domain.h"
 #include "core/guest/ha-volumes.h"
+#include "core/guest/lineage.h"
 #include "core/ha/store/store.h"
 #include "core/job/record.h"
 #include "core/nodes/releases.h"
@@ -310,8 +311,8 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
         return r == -EIO ? 0 : r;
 }
 
-/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "active", "bytes"}}, so only
- * changes are read */
+/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "restored"?, "active",
+ * "bytes"}}, so only changes are read */
 
 void publish_domains_end(Core *c)
 {
@@ -389,15 +390,52 @@ static bool has_same_disks(json_object *record, json_object *old)
 }
 
 /*
- * Many nodes may define a guest, also the target of a migration that then fails, so a mere copy takes nothing over.
- * Other disks do: the hook learns from the record which node has changed them last.
+ * 1 if another member defines this UUID with unrelated disks, so that the domain here is a restored copy; else 0. With
+ * an `owner`, only that member counts.
  */
-static bool may_take_over(const Core *c, const Round *round, json_object *old, json_object *record, json_object *domain)
+static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct storaged_error *err)
 {
-        const Member *owner = membership_find(c->members, json_get_string(old, "node"));
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        const Guest *ours = NULL;
+        int r = job_add_recorded_domains(j, &all, err);
 
-        return json_get_bool(domain, "running", false) ||
-               (round->before && (!(owner && owner->is_online) || !has_same_disks(record, old)));
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &all)
+                if (str_eq(g->uuid, uuid) && str_eq(g->node, job_get_core(j)->node))
+                        ours = g;
+        if (!ours) /* it has just been undefined, or nothing shows its disks */
+                return 1;
+        INVENTORY_EACH (g, &all)
+                if (str_eq(g->uuid, uuid) && (!owner || str_eq(g->node, owner)) && !lineage_is_shared(ours, g))
+                        return 1;
+        return 0;
+}
+
+/*
+ * 1 if this node may write the guest's record, else 0. Many nodes may define a guest, also the target of a migration
+ * that then fails, so a mere definition takes nothing over. A start does, and so does a new layer of the same disks:
+ * the hook learns from the record which node has changed them last. A restored copy never does.
+ */
+static int may_write(Job *j, const Round *round, json_object *old, json_object *record, json_object *domain,
+                     struct storaged_error *err)
+{
+        const char *name = json_get_string(record, "name"), *owner = json_get_string(old, "node");
+        int r;
+
+        /* The record is missing for a moment when the real guest migrates. */
+        if (is_ours(j, old) || (!old && !json_get(json_get(round->before, name), "restored")))
+                return 1;
+        if (old && !membership_find(job_get_core(j)->members, owner))
+                return 1;
+        if (old && has_same_disks(record, old))
+                return json_get_bool(domain, "running", false);
+        r = is_restored_copy(j, json_get_string(domain, "uuid"), owner, err);
+        if (r < 0)
+                return r;
+        if (r == 0)
+                return round->before || json_get_bool(domain, "running", false);
+        return json_add_bool01(json_get(round->after, name), "restored", true) < 0 ? error_oom(err) : 0;
 }
 
 /* Returns the size of the record, or 0 if it is not this node's. */
@@ -418,7 +456,9 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 r = job_domain_inherit(j, name, err);
         if (json_add_string(row, "uuid", uuid) < 0)
                 return error_oom(err);
-        if (r < 0 || (old && !is_ours(j, old) && !may_take_over(job_get_core(j), round, old, record, domain)))
+        if (r >= 0)
+                r = may_write(j, round, old, record, domain, err);
+        if (r <= 0)
                 return r;
         if (get_size(record) > room) {
                 json_object_object_del(row, "uuid");
@@ -460,7 +500,7 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
 
         if (is_redefined || is_withdrawn || has_started || json_get_uint(known, "beside", 0) != beside)
                 bytes = publish_changed(j, round, name, row, err);
-        else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", NULL }) < 0)
+        else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", "restored", NULL }) < 0)
                 return error_oom(err);
         if (is_redefined && round->before) /* a snapshot may need volumes of its own */
                 duty_want(job_get_core(j), &definitions_duty, 0);

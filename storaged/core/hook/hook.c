@@ -12,6 +12,7 @@
 #include "core/config/config.h"
 #include "core/guest/ceph-login.h"
 #include "core/guest/checkpoints.h"
+#include "core/guest/domain.h"
 #include "core/guest/follow.h"
 #include "core/guest/places.h"
 #include "core/guest/volumes.h"
@@ -21,12 +22,14 @@
 #include "core/hook/rivals.h"
 #include "core/job/record.h"
 #include "core/migration/autostart.h"
+#include "core/migration/migration.h"
 #include "core/migration/traces.h"
 #include "core/nodes/node-call.h"
 #include "core/pve/claim.h"
 #include "core/volume/migrate.h"
 #include "core/volume/state.h"
 #include "wire/command-name.h"
+#include "wire/domain-xml.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
@@ -479,6 +482,34 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         return r < 0 ? r : handlers[e->operation](j, h, err);
 }
 
+/* Whether `virsh start` would do what libvirt is trying. A revert, an arrival or a restore from a file is different. */
+static bool is_plain_start(const Hook *h)
+{
+        const HookEvent *e = &h->event;
+        AUTO(freep) char *stored = domain_read_file(h->core, "etc", e->name);
+        const bool is_restore = e->operation == HOOK_RESTORE || h->saved.is_restored;
+
+        if (!stored || (e->operation != HOOK_PREPARE && e->operation != HOOK_RESTORE))
+                return false;
+        if (get_usec_since_announcement(h) < ANNOUNCED_USEC || migration_get_role(h->core, e->name) != MIGRATION_NONE)
+                return false;
+        return e->has_managed_save || (!is_restore && domain_xml_has_switched(stored, e->xml ?: "") == 0);
+}
+
+/* Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. */
+static void queue_start(const Hook *h, struct storaged_error *refusal)
+{
+        const struct storaged_error why = *refusal;
+
+        if (membership_is_quorate(h->core->members) || !hook_error_may_pass(why.code) || !is_plain_start(h) ||
+            ha_agent_is_starting(h->core, h->event.name))
+                return;
+        if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
+                (void) error_set(refusal, why.code,
+                                 "%.800s. The start is queued until there is quorum; `pvesm guest stop` cancels it",
+                                 why.text);
+}
+
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = json_object_new_object();
@@ -489,6 +520,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (r < 0) {
                 ha_agent_note_refusal(h->core, h->event.name, r);
                 autostart_note_refusal(h->core, h->event.name, r);
+                queue_start(h, err);
+        } else if (h->event.operation == HOOK_PREPARE) {
+                autostart_cancel(h->core, h->event.uuid);
         }
         if (r == -ECANCELED)
                 return error_set(err, -EAGAIN, "storaged is stopping");

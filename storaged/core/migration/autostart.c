@@ -10,6 +10,7 @@
 #include "core/job/record.h"
 #include "core/migration/parts.h"
 #include "core/volume/access.h"
+#include "wire/domain-xml.h"
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
@@ -21,12 +22,17 @@ typedef struct Autostart {
         char *current;       /* whose start has begun */
         bool is_postponed;   /* that start has met an obstacle that passes */
         StrList tried;
+        StrList queued; /* the UUIDs of the guests whose start has lacked quorum */
 } Autostart;
 
 static const JsonField fields[] = {
-        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),   JSON_UINT(Autostart, since_usec, "since"),
-        JSON_STRING(Autostart, current, "current"),           JSON_BOOL(Autostart, is_postponed, "postponed"),
-        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS), { 0 },
+        JSON_BOOL(Autostart, is_done, "done", JSON_ALWAYS),
+        JSON_UINT(Autostart, since_usec, "since"),
+        JSON_STRING(Autostart, current, "current"),
+        JSON_BOOL(Autostart, is_postponed, "postponed"),
+        JSON_STRINGS(Autostart, tried, "tried", JSON_ALWAYS),
+        JSON_STRINGS(Autostart, queued, "queued"),
+        { 0 },
 };
 
 static void autostart_deinit(Autostart *a)
@@ -34,7 +40,7 @@ static void autostart_deinit(Autostart *a)
         json_struct_deinit(fields, a);
 }
 
-static int store(const Core *c, const Autostart *a, struct storaged_error *err)
+static int store_all(const Core *c, const Autostart *a, struct storaged_error *err)
 {
         AUTO_JSON *record = json_struct_new(fields, a);
 
@@ -47,6 +53,63 @@ static int load(const Core *c, Autostart *ret, struct storaged_error *err)
         int r = record_load(&c->paths, RECORD_AUTOSTART, NULL, &record, err);
 
         return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
+}
+
+/* Stores the duty's progress. The queue may have changed since the duty has read it, and stays as it is. */
+static int store(const Core *c, const Autostart *a, struct storaged_error *err)
+{
+        AUTO(autostart_deinit) Autostart stored = { 0 };
+        Autostart next = *a;
+        int r = load(c, &stored, err);
+
+        next.queued = stored.queued;
+        return r < 0 ? r : store_all(c, &next, err);
+}
+
+static bool is_queued(const Core *c, const char *uuid)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+
+        return uuid && load(c, &a, NULL) >= 0 && strlist_has(&a.queued, uuid);
+}
+
+int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+        int r = load(c, &a, err);
+
+        if (r < 0 || strlist_has(&a.queued, uuid))
+                return r;
+        if (strlist_adds(&a.queued, uuid) < 0)
+                return error_oom(err);
+        duty_want(c, &autostart_duty, 0);
+        return store_all(c, &a, err);
+}
+
+static int dequeue(const Core *c, const char *uuid, struct storaged_error *err)
+{
+        AUTO(autostart_deinit) Autostart a = { 0 };
+        int r = load(c, &a, err);
+
+        for (size_t i = 0; r >= 0 && i < a.queued.n; i++) {
+                if (!str_eq(a.queued.items[i], uuid))
+                        continue;
+                free(a.queued.items[i]);
+                VEC_REMOVE(&a.queued, i);
+                return store_all(c, &a, err);
+        }
+        return r;
+}
+
+void autostart_cancel(const Core *c, const char *guest)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *xml = domain_read_file(c, "etc", guest);
+        char uuid[DOMAIN_UUID_SIZE];
+
+        domain_xml_read_uuid(xml, uuid);
+        if (dequeue(c, uuid[0] ? uuid : guest, &why) < 0)
+                log_warning("guest %s may still have a queued start: %s", guest, why.text);
 }
 
 /* "NAME.xml" for each guest with autostart. Without libvirt's help, which a node without such guests may not have. */
@@ -87,8 +150,8 @@ void autostart_note_refusal(const Core *c, const char *name, int code)
         AUTO(autostart_deinit) Autostart a = { 0 };
 
         /* A volume is missing until its share is mounted, or its LUN has appeared. */
-        if ((!domain_may_start_later(code) && code != -ENOENT) || load(c, &a, NULL) < 0 || a.is_done ||
-            !str_eq(a.current, name))
+        if ((!domain_may_start_later(code) && code != -ENOENT) || load(c, &a, NULL) < 0 ||
+            (a.is_done && a.queued.n == 0) || !str_eq(a.current, name))
                 return;
         a.is_postponed = true;
         (void) store(c, &a, NULL); /* else the start is not repeated */
@@ -109,16 +172,37 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
+        if (is_queued(job_get_core(j), g->uuid))
+                return !d.is_active;
         if (d.is_active || !d.has_autostart || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED))
                 return 0;
         r = migration_get_manager()->has(j, g->name, err);
         return r < 0 ? r : !r;
 }
 
+/* Notes that the guest needs no further start. */
+static int finish(const Core *c, Autostart *a, const Guest *g, struct storaged_error *err)
+{
+        int r;
+
+        if (!strlist_has(&a->tried, g->name) && strlist_adds(&a->tried, g->name) < 0)
+                return error_oom(err);
+        r = store(c, a, err);
+        return r < 0 ? r : dequeue(c, g->uuid, err);
+}
+
+static bool is_waiting(const Core *c, const Autostart *a, const StrList *links, const Guest *g)
+{
+        if (g->owner != GUEST_LIBVIRT)
+                return false;
+        return is_queued(c, g->uuid) || (has_link(links, g->name) && !strlist_has(&a->tried, g->name));
+}
+
 /* A start that libvirt refuses is not repeated. 1: it has to wait, and `err` says why. */
 static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
+        const char *cause = is_queued(c, g->uuid) ? "its start was queued" : "it has autostart";
         int r = str_set(&a->current, g->name) < 0 ? error_oom(err) : store(c, a, err);
 
         if (r < 0)
@@ -131,10 +215,8 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
         if (r < 0)
                 log_error("autostart: %s", err->text);
         else
-                log_info("guest %s: started, because it has autostart", g->name);
-        if (strlist_adds(&a->tried, g->name) < 0)
-                return error_oom(err);
-        return store(c, a, err) ?: job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
+                log_info("guest %s: started, because %s", g->name, cause);
+        return finish(c, a, g, err) ?: job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
 }
 
 /* A node is unfenced after its boot, and the guest has only one try. */
@@ -163,16 +245,19 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
         AUTO(policy_deinit) ResumePolicy policy = { 0 };
         int r = job_inventory_here(j, &q, &guests, err) ?: job_read_policy(j, &policy, err);
 
+        VEC_EACH (uuid, &a->queued)
+                if (r >= 0 && !inventory_find_named(&guests, *uuid))
+                        r = dequeue(job_get_core(j), *uuid, err);
         if (r >= 0 && guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
         INVENTORY_EACH (g, &guests) {
                 if (r < 0 || (waiting.code < 0 && now_usec() < a->since_usec + ORDER_USEC))
                         break;
-                if (g->owner != GUEST_LIBVIRT || !has_link(links, g->name) || strlist_has(&a->tried, g->name))
+                if (!is_waiting(job_get_core(j), a, links, g))
                         continue;
                 r = is_due(j, g, err);
                 if (r == 0)
-                        r = strlist_adds(&a->tried, g->name) < 0 ? error_oom(err) : store(job_get_core(j), a, err);
+                        r = finish(job_get_core(j), a, g, err);
                 if (r <= 0)
                         continue;
                 if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE)
@@ -197,11 +282,11 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         int r = load(c, &a, err);
 
         (void) data;
-        if (r < 0 || a.is_done)
+        if (r < 0 || (a.is_done && a.queued.n == 0))
                 return r;
         a.is_postponed = false;
-        r = list_links(c, &links, err);
-        if (r >= 0 && links.n > 0) {
+        r = a.is_done ? 0 : list_links(c, &links, err);
+        if (r >= 0 && (links.n > 0 || a.queued.n > 0)) {
                 if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))
                         return DUTY_E_AGAIN;
                 if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&

@@ -12,3 +12,7 @@ extern const Duty autostart_duty;
 int autostart_check(const Core *c, const char *name, struct storaged_error *err);
 /* libvirt's hook has failed for the guest with this error. */
 void autostart_note_refusal(const Core *c, const char *name, int code);
+/* Has the duty start the guest once there is quorum. libvirt-guests, for one, tries a start only once. */
+int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err);
+/* Takes a guest, by its name or UUID, out of that queue: it has started, or is told to stop. */
+void autostart_cancel(const Core *c, const char *guest);

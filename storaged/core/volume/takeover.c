@@ -83,7 +83,10 @@ static json_object *find_fence(const Takeover *t, const char *node)
         return fenced_is_proven(t->fenced, node, t->request->storage) ? json_get(row, "params") : NULL;
 }
 
-/* Proxmox VE's HA (core/pve/claim-ha.c) or ours has shown that it was reset or is off. No API parameter sets this. */
+/*
+ * Proxmox VE's HA (core/pve/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover --force` says
+ * so. No parameter of a volume's routes sets this.
+ */
 static bool was_reset(const Takeover *t, const char *node)
 {
         return json_get(json_get(t->request->args, "reset_nodes"), node) != NULL;

@@ -18,6 +18,7 @@
 #include "base/macro.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
+#include "wire/domain-xml.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
 #include "wire/json-rows.h"
@@ -369,6 +370,18 @@ static uint64_t measure(const char *path, const char *format, uint64_t length, c
         return info.bytes ?: length;
 }
 
+/* Whether `guest export` has written the file. Its definition names it in double quotes, which libvirt never uses. */
+static bool is_exported(const char *path)
+{
+        const char *name = strrchr(path, '/');
+        AUTO(freep) char *definition = NULL, *xml = NULL, *mention = NULL;
+
+        if (str_printf(&definition, "%.*s/" EXPORT_DEFINITION, (int) (name - path), path) < 0 ||
+            str_printf(&mention, "%s\"", name) < 0 || get_mtime_ns(definition) == 0)
+                return false;
+        return fs_read_file(definition, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && strstr(xml, mention);
+}
+
 /* What `virsh blockcopy` makes: an image of the same size, with all layers or only the top one. */
 static bool may_be_copy(const Search *s, const char *path, const struct statx *st)
 {
@@ -378,7 +391,7 @@ static bool may_be_copy(const Search *s, const char *path, const struct statx *s
             (st->stx_mask & STATX_BTIME && get_birth_s(st) > s->lost_s))
                 return false;
         return (measure(path, NULL, st->stx_size, &base) == s->bytes || st->stx_size == s->bytes) &&
-               (!base || str_eq(base, s->base));
+               (!base || str_eq(base, s->base)) && !is_exported(path);
 }
 
 static int examine(const Search *s, const char *path, const struct statx *st)

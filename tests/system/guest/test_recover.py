@@ -3,6 +3,7 @@
 """`guest recover` starts a dead node's guest as virt-install has made it, although it was never under HA."""
 import json
 import os
+import shutil
 import sys
 from pathlib import Path
 
@@ -93,6 +94,81 @@ class Recover(LibvirtCase):
             "<os>", f"<os><loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE_4M.fd</loader><nvram>{self.tmp}/vars.fd</nvram>"))
         self.n1.virsh("define", xml)
         self.assertIn("UEFI variables are only on this node", self.n1.d.pvesm("guest", "migrate", "web", "n2", check=False).err)
+
+
+class WithoutFence(LibvirtCase):
+    """The storage can't fence, and time proves nothing."""
+    fencing, arguments = "manual", ("--gone-after", "3600")
+
+    def setUp(self):
+        super().setUp()
+        self.copy = Path(self.n2.pve, f"priv/storaged/domains/{self.n1.virsh('domuuid', 'web').out.strip()}.json")
+        self.n1.virsh("start", "web")
+        self.wait(lambda: self.copy.exists() and Path(self.n2.pve, "priv/storaged/definitions/n1.json").exists(), "it is published")
+
+    def cut_n1(self):
+        self.n1.wait_unlocked()
+        self.n1.lose_power()
+        self.wait(lambda: self.n2.online() == ["n2", "n3"] and self.n2.is_writable(), "n1 is lost")
+
+    def recover(self, *options):
+        return self.n2.d.pvesm("guest", "recover", "web", *options, check=False)
+
+    def test_one_command_recovers_it_and_neither_a_refusal_nor_a_backup_is_in_the_way(self):
+        backups, export = Path(self.tmp, "backups"), self.images / "monday"
+        self.n1.d.pvesm("add", "dir", "backups", "--path", backups, "--content", "backup", "--shared", "1")
+        self.n1.d.pvesm("guest", "export", "web", export)
+        self.n3.virsh("define", export / "domain.xml")  # a test of the restore
+        self.n3.virsh("start", "web")
+        self.define(self.n3, "zebra", self.n3.d.path(self.n3.d.alloc("shared", 101, size="2M")))
+        self.wait(lambda: len(list(self.copy.parent.glob("*.json"))) == 2, "n3 has published its guests")
+        self.cut_n1()
+        shutil.copy(self.disk, backups / "web.raw")
+        for image in export.glob("*.qcow2"):
+            image.touch()
+
+        definitions = Path(self.n2.root, "etc/libvirt/qemu")
+        definitions.mkdir(exist_ok=True)
+        before = self.copy.read_text(), definitions.stat().st_mtime_ns
+        self.assertEqual(json.loads(before[0])["node"], "n1")
+        self.assertIn("power it off and run `pvesm guest recover web --force`", self.recover().err)
+        self.assertEqual((self.copy.read_text(), definitions.stat().st_mtime_ns), before)
+        self.assertIn("already has a guest", self.n3.d.pvesm("guest", "recover", "web", "--force", check=False).err)
+
+        shutil.copy(self.disk, self.images / "unknown.raw")
+        self.assertRegex(self.recover().err, f"last recorded on {self.volid}, but .*unknown.raw .* add --force")
+        self.n2.d.pvesm("guest", "recover", "web", "--force")
+        self.assertTrue(self.n2.runs("web"))
+        self.assertIn(self.disk, self.n2.virsh("domblklist", "web").out)
+
+    def test_force_does_not_start_it_below_an_unpublished_overlay(self):
+        xml = Path(self.tmp, "same.xml")
+        xml.write_text(self.n1.virsh("dumpxml", "--inactive", "web").out)
+        self.n2.virsh("define", xml)  # as on sites that define each guest everywhere
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n1.d.kill = lambda: None
+        self.n1.virsh("snapshot-create-as", "web", "night", "--disk-only", "--no-metadata")
+        self.cut_n1()
+        Path(self.disk).with_suffix(".night").touch()
+        self.assertRegex(self.recover("--force").err, "the overlay .*night is newer .* --start 0")
+        self.n2.d.pvesm("guest", "recover", "web", "--force", "--start", "0")
+        self.assertEqual((bool(self.n2.runs("web")), json.loads(self.copy.read_text())["node"]), (False, "n2"))
+
+    def test_a_start_without_quorum_is_queued(self):
+        for vmid, name in (101, "cancelled"), (102, "db"):
+            self.define(self.n1, name, self.n1.d.path(self.n1.d.alloc("shared", vmid, size="1M")))
+        self.n1.virsh("managedsave", "web")  # as libvirt-guests does
+        self.cut_n1()
+        self.n1.stop_network()
+        self.n1.power_on()
+        for name in "cancelled", "db", "web":
+            self.assertIn("The start is queued", self.n1.virsh("start", name, check=False).err)
+        self.n1.d.pvesm("guest", "stop", "cancelled")
+        self.n1.start_network()
+        self.wait(lambda: self.n1.d.log.count("started, because its start was queued") >= 2, "two guests have started")
+        self.assertIn("restored", self.n1.virsh("domstate", "web", "--reason").out)
+        self.assertEqual(sorted(self.n1.virsh("list", "--name").out.split()), ["db", "web"])
 
 
 if __name__ == "__main__":

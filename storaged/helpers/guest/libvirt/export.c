@@ -15,6 +15,7 @@
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/grant.h"
+#include "wire/domain-xml.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -22,7 +23,6 @@
 #define SCRATCH "/var/lib/libvirt/images"
 #define OURS "storaged-export"
 #define PARTIAL ".partial"
-#define DEFINITION "domain.xml"
 #define RESERVE_BYTES (UINT64_C(1) << 30) /* more than a guest writes between two checks */
 #define STATE_MAX (128u << 20)
 
@@ -139,7 +139,7 @@ static int op_prepare(const Export *x)
                         r = xml_set(xml_child(disk, "source"), "startupPolicy", "optional") ? 0 : -ENOMEM;
         r = r ?: add_firmware(x, doc);
         if (r >= 0)
-                r = (text = xml_to_text(doc)) ? add_file(x, DEFINITION, text, strlen(text)) : -ENOMEM;
+                r = (text = xml_to_text(doc)) ? add_file(x, EXPORT_DEFINITION, text, strlen(text)) : -ENOMEM;
         if (r < 0 && r != -EEXIST) /* then they are those of another export */
                 (void) op_discard(x);
         return r;
@@ -174,9 +174,9 @@ static int op_commit(const Export *x)
                 if (str_ends_with(*name, ".qcow2" PARTIAL) || str_skip(*name, NVRAM_EXPORTED))
                         grant_file(x, *name);
         VEC_EACH (name, &names)
-                if (is_done && str_ends_with(*name, PARTIAL) && !str_skip(*name, DEFINITION))
+                if (is_done && str_ends_with(*name, PARTIAL) && !str_skip(*name, EXPORT_DEFINITION))
                         is_done = publish(dir, *name);
-        return is_done && publish(dir, DEFINITION PARTIAL)
+        return is_done && publish(dir, EXPORT_DEFINITION PARTIAL)
                        ? 0
                        : error_set(x->err, -EIO, "can't write %s: %m", x->directory);
 }

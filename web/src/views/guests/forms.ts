@@ -33,8 +33,12 @@ export function powerForms(guest: Guest): FormSpec[] {
 export const recoverForm = (guest: Guest, nodes: string[]): FormSpec => ({
   title: t('startOn'),
   intro: t('startOnHelp', { name: labelOf(guest), node: guest.node }),
-  fields: [{ name: 'node', label: m('target'), options: oneOf(nodes), isRequired: true }],
-  run: ({ node }) => request('POST', path`/nodes/${String(node)}/qemu/${guest.id}/status/recover`),
+  fields: [
+    { name: 'node', label: m('target'), options: oneOf(nodes), isRequired: true },
+    { name: 'force', label: t('isOff', { node: guest.node }), kind: 'flag', help: t('isOffHelp') },
+  ],
+  run: ({ node, ...params }) =>
+    request('POST', path`/nodes/${String(node)}/qemu/${guest.id}/status/recover`, params),
 });
 
 const targetField = (storages: string[]) => ({

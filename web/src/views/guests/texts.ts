@@ -157,10 +157,17 @@ export const t = catalogue({
     'Запустити на іншому вузлі',
   ],
   startOnHelp: [
-    'If {name} was running, fence {node} or take its volumes over first.',
-    'Falls {name} lief, fencen Sie zuerst {node}, oder übernehmen Sie dessen Volumes.',
-    '如果 {name} 之前在运行，请先隔离 {node} 或接管其卷。',
-    'Якщо машина {name} працювала, спершу ізолюйте {node} або переберіть його томи.',
+    'If {name} was running, {node} must be fenced or powered off.',
+    'Falls {name} lief, muss {node} ausgesperrt oder ausgeschaltet sein.',
+    '如果 {name} 之前在运行，{node} 必须已被隔离或断电。',
+    'Якщо машина {name} працювала, {node} має бути ізольовано або вимкнено.',
+  ],
+  isOff: ['{node} is powered off', '{node} ist ausgeschaltet', '{node} 已断电', '{node} вимкнено'],
+  isOffHelp: [
+    'The guest starts on its last recorded disks. If the node still runs, they can be corrupted.',
+    'Der Gast startet auf seinen zuletzt verzeichneten Disks. Läuft der Knoten noch, können sie beschädigt werden.',
+    '客户机将从最后记录的磁盘启动。如果该节点仍在运行，磁盘可能损坏。',
+    'Машина запуститься з останніх записаних дисків. Якщо вузол ще працює, їх може бути пошкоджено.',
   ],
   byHa: [
     'High availability carries this out.',

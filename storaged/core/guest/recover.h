@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* `guest recover`: brings the libvirt guest of an offline node to this node, from the cluster's copy of its definition.
+ */
+#include "core/job/job.h"
+
+typedef struct RecoverOptions {
+        bool is_forced; /* the administrator states that the node is off, and that the guest has switched to no copy */
+        bool only_defines; /* the guest is not started, so that its definition can be corrected first */
+} RecoverOptions;
+
+/* Begins the task, and replies with its UPID. `guest` is a name or a UUID. */
+void recover_begin(Core *c, const char *guest, RecoverOptions options, const char *user, reply_fn fn, void *userdata);
