@@ -128,6 +128,20 @@ const char *access_name_guest(const char *id)
         return id && guest_id_is_valid(id) ? id : NULL;
 }
 
+const char *access_identify_guest(Core *c, const char *caller, const char *id, const char *uuid)
+{
+        const UserConfig *u = uuid && caller && !str_eq(caller, ROOT_USER) ? access_get_users(c) : NULL;
+
+        if (!u || !guest_id_is_valid(uuid))
+                return access_name_guest(id);
+        return bindings_choose_id(u, caller, access_name_guest(id), uuid);
+}
+
+const char *access_get_uuid(const Guest *g)
+{
+        return g->vmid > 0 ? NULL : g->uuid;
+}
+
 static bool is_for_all_guests(const char *content)
 {
         return str_eq(content, "iso") || str_eq(content, "vztmpl") || str_eq(content, "import");
@@ -155,9 +169,11 @@ int access_require_content(Core *c, const char *caller, const char *storage, con
         return r < 0 || !is_backup ? r : access_require(c, caller, PRIV_VM_BACKUP, "/vms", guest, err);
 }
 
-int access_require_guest(Core *c, const char *caller, const char *id, struct storaged_error *err)
+int access_require_guest(Core *c, const char *caller, const Guest *g, struct storaged_error *err)
 {
-        return access_require(c, caller, PRIV_VM_CONFIG_DISK, "/vms", access_name_guest(id), err);
+        const char *id = access_identify_guest(c, caller, g->id, access_get_uuid(g));
+
+        return access_require(c, caller, PRIV_VM_CONFIG_DISK, "/vms", id, err);
 }
 
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid)

@@ -4,6 +4,7 @@
  * Who may do what. A caller is a user ("ann@pve") or an API token ("ann@pve!ci"); NULL is a caller without rights. The
  * answers come from memory.
  */
+#include "access/bindings.h"
 #include "access/users.h"
 #include "core/core.h"
 
@@ -32,12 +33,16 @@ bool access_is_denied(Core *c, const char *caller, const char *path, const char 
 bool access_has_denials(Core *c, const char *caller);
 /* The name below /vms for the id of a guest. NULL if a path can't hold it: then the ACLs on /vms itself decide. */
 const char *access_name_guest(const char *id);
+/* The same for one particular guest, whose name may have the rights of another (bindings.h). `uuid` may be NULL. */
+const char *access_identify_guest(Core *c, const char *caller, const char *id, const char *uuid);
+/* The UUID by which rights know the guest; NULL if it goes by its VMID. */
+const char *access_get_uuid(const Guest *g);
 
 /* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */
 int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
                            struct storaged_error *err);
-/* Whether the caller may have the disks in a guest's configuration changed; else -EACCES. `id`: its VMID or name. */
-int access_require_guest(Core *c, const char *caller, const char *id, struct storaged_error *err);
+/* Whether the caller may have the disks in a guest's configuration changed; else -EACCES. */
+int access_require_guest(Core *c, const char *caller, const Guest *g, struct storaged_error *err);
 /* `content`: "images", "iso", …; `vmid`: the volume's owner, or 0. */
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid);
 /* `owner`: the user or token in the task's UPID. */

@@ -180,6 +180,11 @@ int users_format(const UserConfig *u, StrBuf *to)
         strbuf_addc(to, '\n');
         if (add_acls(to, &u->acls) < 0)
                 return -ENOMEM;
+        for (size_t i = 0; i < u->bindings.n; i++) {
+                const Binding *binding = u->bindings.items[i];
+
+                strbuf_addf(to, "#libvirt-guest:%s:%s:\n", binding->record.id, binding->uuid);
+        }
         add_lines(to, &u->tail);
         return strbuf_error(to);
 }

@@ -214,6 +214,22 @@ static int read_acl(UserConfig *u, const Line *line)
         return 0;
 }
 
+/* #libvirt-guest:NAME:UUID: is a comment to older releases, which keep it. A damaged UUID matches no guest. */
+static int read_binding(UserConfig *u, const Line *line)
+{
+        const char *uuid = line->fields[1];
+        Binding *binding;
+
+        if (!guest_id_is_valid(line->fields[0]))
+                return LINE_E_UNKNOWN;
+        binding = records_ensure(&u->bindings, line->fields[0], sizeof(*binding));
+        if (!binding)
+                return -ENOMEM;
+        (void) snprintf(binding->uuid, sizeof(binding->uuid), "%s",
+                        uuid[strspn(uuid, "0123456789abcdef-")] ? "bad" : uuid);
+        return 0;
+}
+
 static int read_line(UserConfig *u, const TextLine *text, unsigned pass)
 {
         static const struct {
@@ -221,8 +237,13 @@ static int read_line(UserConfig *u, const TextLine *text, unsigned pass)
                 unsigned pass, n_fields;
                 int (*read)(UserConfig *u, const Line *line);
         } kinds[] = {
-                { "user", 0, 8, read_user }, { "token", 1, 4, read_token }, { "group", 2, 3, read_group },
-                { "pool", 2, 4, read_pool }, { "role", 2, 2, read_role },   { "acl", 2, 4, read_acl },
+                { "user", 0, 8, read_user },
+                { "token", 1, 4, read_token },
+                { "group", 2, 3, read_group },
+                { "pool", 2, 4, read_pool },
+                { "role", 2, 2, read_role },
+                { "acl", 2, 4, read_acl },
+                { "#libvirt-guest", 2, 2, read_binding },
         };
         AUTO(freep) char *copy = strndup(text->s, text->len);
         char *rest = copy;

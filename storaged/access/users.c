@@ -141,6 +141,11 @@ static void acl_free(void *item)
         record_free(item);
 }
 
+static void binding_free(void *item)
+{
+        record_free(item);
+}
+
 static void place_free(void *item)
 {
         VEC_DEINIT(&((Place *) item)->pools);
@@ -175,6 +180,7 @@ UserConfig *users_free(UserConfig *u)
         records_deinit(&u->pools, pool_free);
         records_deinit(&u->roles, role_free);
         records_deinit(&u->acls, acl_free);
+        records_deinit(&u->bindings, binding_free);
         records_deinit(&u->places, place_free);
         strlist_deinit(&u->head);
         strlist_deinit(&u->tail);
@@ -257,6 +263,29 @@ int members_set(StrList *members, const char *name, bool is_member)
                 members->items[i] = added;
         }
         return 0;
+}
+
+bool users_name_guest(const UserConfig *u, const char *id)
+{
+        char prefix[ACL_PATH_MAX + 1];
+        size_t first;
+
+        (void) snprintf(prefix, sizeof(prefix), "/vms/%s%s", id ?: "", id ? " " : "");
+        (void) records_locate(&u->acls, prefix, &first);
+        if (first < u->acls.n && str_skip(((const Record *) u->acls.items[first])->id, prefix))
+                return true;
+        for (size_t i = 0; i < u->pools.n; i++) {
+                const Pool *pool = u->pools.items[i];
+
+                if (id ? members_have(&pool->guests, id) : pool->guests.n > 0)
+                        return true;
+        }
+        return false;
+}
+
+void users_remove_binding(UserConfig *u, const char *name)
+{
+        records_remove(&u->bindings, name, binding_free);
 }
 
 const Token *users_next_token(const UserConfig *u, const User *user, size_t *position)

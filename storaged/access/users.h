@@ -66,8 +66,14 @@ typedef struct Acl {
         bool propagates;
 } Acl;
 
+/* The libvirt guest that the rights on /vms/NAME were given for (bindings.h). Its id is that name. */
+typedef struct Binding {
+        Record record;
+        char uuid[37]; /* "": several guests have the name, and it is not known which one is meant */
+} Binding;
+
 typedef struct UserConfig {
-        Records users, tokens, groups, pools, roles, acls;
+        Records users, tokens, groups, pools, roles, acls, bindings;
         StrList head, tail;    /* lines that were not understood: before the first known line, and after it */
         VEC(unsigned) ignored; /* their numbers, without comments */
         StrList mistyped;      /* users and tokens on such lines: their tokens and ACLs are kept for the repair */
@@ -93,6 +99,9 @@ int users_format(const UserConfig *u, StrBuf *to);
 /* The user's tokens, in their order; NULL after the last. *position begins as 0. */
 const Token *users_next_token(const UserConfig *u, const User *user, size_t *position);
 
+/* Whether an ACL or a pool names that guest; with NULL, any guest. */
+bool users_name_guest(const UserConfig *u, const char *id);
+
 /* These find the object or add it; a new user is enabled. The id must be valid. NULL: out of memory. */
 User *users_ensure_user(UserConfig *u, const char *id);
 Group *users_ensure_group(UserConfig *u, const char *id);
@@ -107,6 +116,7 @@ void users_remove_group(UserConfig *u, const char *id);
 void users_remove_pool(UserConfig *u, const char *id);
 void users_remove_role(UserConfig *u, const char *id);
 void users_remove_storage(UserConfig *u, const char *id);
+void users_remove_binding(UserConfig *u, const char *name);
 /* NULL matches all. */
 void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role);
 /* Many users or groups at once; `ids` is sorted. The second leaves their ACLs, but not those of their tokens. */

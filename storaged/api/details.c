@@ -17,7 +17,8 @@
 
 static bool shows_guest(const Request *r, json_object *guest)
 {
-        return guest_is_visible(r, json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")));
+        return guest_is_visible(r, json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")),
+                                guest);
 }
 
 /* Who may see a volume also learns which guest has it, but not that guest's name. */
@@ -30,6 +31,7 @@ static void hide_names(const Request *r, json_object *o)
                 return;
         if (json_get(o, "name") && json_get(o, "vmid") && !shows_guest(r, o)) {
                 json_object_object_del(o, "name");
+                json_object_object_del(o, "uuid");
                 if (json_get_string(o, "guest"))
                         json_object_object_del(o, "guest");
         }
@@ -186,7 +188,8 @@ void details_list_volumes(Request *r)
 
 static bool shows_use(const Request *r, json_object *use)
 {
-        if (!guest_is_visible(r, json_get_string(use, "guest"))) {
+        if (!guest_is_visible(r, json_get_string(use, "guest"), use)) {
+                json_object_object_del(use, "uuid");
                 json_object_object_del(use, "guest");
                 json_object_object_del(use, "name");
                 json_object_object_del(use, "section");

@@ -21,22 +21,24 @@ static void search_free(Search *s)
 }
 DEFINE_CLEANUP(Search *, search_free)
 
-static int require(const Request *r, Privileges any, const char *id, struct storaged_error *err)
+static int require(const Request *r, Privileges any, const char *id, const char *uuid, struct storaged_error *err)
 {
-        return access_require(r->core, r->user, any, "/vms", hidden_name_guest(r->core, r->user, id), err);
+        return access_require(r->core, r->user, any, "/vms", hidden_name_guest(r->core, r->user, id, uuid), err);
 }
 
-/* A number is always an id. Any other word may be the name or UUID of a guest with another id. */
-static bool is_id(const char *word)
+/* A number is an id, unless it is a libvirt guest's name. Any other word may stand for a guest with another id. */
+static bool is_id(const Request *r, const char *word)
 {
-        return !word[strspn(word, "0123456789")];
+        const UserConfig *u = access_get_users(r->core);
+
+        return !word[strspn(word, "0123456789")] && !(u && records_find(&u->bindings, word));
 }
 
 int guest_permit(const Request *r, Privileges any, struct storaged_error *err)
 {
         const char *word = request_get(r, "guest");
 
-        return is_id(word) ? require(r, any, word, err) : 0;
+        return is_id(r, word) ? require(r, any, word, NULL, err) : 0;
 }
 
 static int read_guests(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -56,7 +58,7 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
         const Guest *g = inventory_find_named(&s->guests, name);
 
         (void) reply;
-        if (!err && g && require(s->request, s->any, g->id, &why) >= 0) {
+        if (!err && g && require(s->request, s->any, g->id, access_get_uuid(g), &why) >= 0) {
                 /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
                 s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
                 return;
@@ -67,7 +69,7 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
                 (void) error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
                                  s->is_local ? "this node has no" : "no online node has a", name);
         /* Without the privilege on that name, the refusal must not tell whether such a guest exists. */
-        (void) require(s->request, s->any, name, &why);
+        (void) require(s->request, s->any, name, NULL, &why);
         request_on_reply(s->request, NULL, &why);
 }
 
@@ -76,7 +78,7 @@ void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn hand
         const char *name = request_get(r, "guest");
         Search *s;
 
-        if (str_eq(r->user, ROOT_USER) || is_id(name)) { /* guest_permit() has decided */
+        if (str_eq(r->user, ROOT_USER) || is_id(r, name)) { /* guest_permit() has decided */
                 handler(r, name);
                 return;
         }

@@ -8,9 +8,9 @@
 
 #include "access/access.h"
 #include "access/names.h"
+#include "api/disk-owners.h"
 #include "api/visible.h"
 #include "core/config/config.h"
-#include "core/guest/definitions.h"
 #include "core/ha/failover/resident.h"
 #include "core/job/upid.h"
 #include "wire/json-rows.h"
@@ -40,19 +40,19 @@ static bool is_hidden_storage(const Request *r, const char *id)
         return id && config_find(r->core->config, id) && access_is_denied(r->core, r->user, "/storage", id);
 }
 
-const char *hidden_name_guest(Core *c, const char *user, const char *id)
+const char *hidden_name_guest(Core *c, const char *user, const char *id, const char *uuid)
 {
         const char *other = access_name_guest(resident_find_other_id(c, id));
 
         /* What the other id only inherits from /vms must not undo a right on this one. */
         if (other && access_is_denied(c, user, "/vms", other) && !access_is_denied(c, user, "/vms", NULL))
                 return other;
-        return access_name_guest(id);
+        return access_identify_guest(c, user, id, uuid);
 }
 
 static bool is_hidden_guest(const Request *r, const char *id)
 {
-        return access_is_denied(r->core, r->user, "/vms", hidden_name_guest(r->core, r->user, id));
+        return access_is_denied(r->core, r->user, "/vms", hidden_name_guest(r->core, r->user, id, NULL));
 }
 
 bool hidden_is_resource(const Request *r, const char *name)
@@ -65,53 +65,16 @@ static bool sees_all_volumes(const Request *r, const char *storage)
         return storage && access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage);
 }
 
-static int find_disks(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        AUTO(inventory_deinit) Inventory guests = { 0 };
-        Request *r = request;
-        int n = job_add_recorded_domains(j, &guests, err);
-
-        (void) ret;
-        r->hidden_disks = json_object_new_object();
-        INVENTORY_EACH (g, &guests)
-                GUEST_EACH_NEED (disk, g) {
-                        if (!disk->volid || need_get_lease(g, disk) != NEED_LEASE_TAKE || !is_hidden_guest(r, g->id))
-                                continue;
-                        for (size_t i = 0; i <= disk->aliases.n; i++)
-                                if (json_add_bool01(r->hidden_disks, i > 0 ? disk->aliases.items[i - 1] : disk->volid,
-                                                    true) < 0)
-                                        return error_oom(err);
-                }
-        return n;
-}
-
-/* With NoAccess on all of /vms, the rights on single VMIDs say which volumes the caller sees. */
-void hidden_find_disks(Request *r, reply_fn fn)
-{
-        if (hidden_applies(r) && str_skip(r->route->path, "/nodes/{node}/storage/{storage}/") &&
-            !str_ends_with(r->route->path, "/status") && !sees_all_volumes(r, request_get(r, "storage")) &&
-            !access_is_denied(r->core, r->user, "/vms", NULL))
-                job_begin(r->core, &(JobSpec) { "find", "hidden disks", .run = find_disks, .data = r }, fn, r);
-        else
-                fn(r, NULL, NULL);
-}
-
-bool hidden_is_disk(const Request *r, const char *storage, const char *volname)
-{
-        AUTO(freep) char *volid = NULL;
-
-        return r->hidden_disks && volname &&
-               (str_printf(&volid, "%s:%s", storage, volname_canonical(volname)) < 0 ||
-                json_get(r->hidden_disks, volid));
-}
-
 static bool is_hidden_volume(const Request *r, const char *storage, const char *volname)
 {
+        const enum disk_right right = disk_owners_get_right(r, storage, volname);
         uint32_t content, vmid;
         char guest[16];
 
-        if (is_hidden_storage(r, storage) || hidden_is_disk(r, storage, volname))
+        if (is_hidden_storage(r, storage) || right == DISK_RIGHT_DENIED)
                 return true;
+        if (right == DISK_RIGHT_GRANTED && access_is_denied(r->core, r->user, "/vms", NULL))
+                return false; /* the number in its name only inherits that NoAccess */
         volume_classify(r->core, storage, volname, &content, &vmid);
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
         return vmid > 0 && !sees_all_volumes(r, storage) && is_hidden_guest(r, guest);

@@ -21,12 +21,5 @@ bool hidden_prune(const Request *r, json_object *o);
 bool hidden_is_in_text(const Request *r, const char *text);
 /* Whether NoAccess is on the HA resource vm:`name`, or on its libvirt domain. `name` may be NULL. */
 bool hidden_is_resource(const Request *r, const char *name);
-/* The name below /vms whose ACLs decide on a guest. If HA gives it two ids, NoAccess on either counts. */
-const char *hidden_name_guest(Core *c, const char *user, const char *id);
-/*
- * A libvirt guest may have disks with any VMID in their names. For a request about the volumes of a storage, this looks
- * up those of hidden guests. It then calls `fn` with the request; for any other request at once.
- */
-void hidden_find_disks(Request *r, reply_fn fn);
-/* Whether the volume is one of those. */
-bool hidden_is_disk(const Request *r, const char *storage, const char *volname);
+/* access_identify_guest(), but if HA gives the guest two ids, NoAccess on either counts. */
+const char *hidden_name_guest(Core *c, const char *user, const char *id, const char *uuid);

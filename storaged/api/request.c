@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "api/disk-owners.h"
 #include "core/config/cluster-file.h"
 #include "api/http/caller.h"
 #include "api/hidden.h"
@@ -64,7 +65,7 @@ Request *request_unref(Request *r)
         params_deinit(&r->params);
         strbuf_deinit(&r->input);
         strlist_deinit(&r->headers);
-        json_object_put(r->hidden_disks);
+        json_object_put(r->disk_rights);
         free(r->node_copy);
         free(r->method);
         free(r->target);
@@ -794,5 +795,5 @@ void request_dispatch(Request *r, const char *content_type)
                 return;
         }
         r->is_dispatched = true;
-        hidden_find_disks(request_ref(r), permit_and_handle);
+        disk_owners_find(request_ref(r), permit_and_handle);
 }

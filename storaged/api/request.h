@@ -60,9 +60,9 @@ struct Request {
         bool is_https;                      /* it came through the port for users */
         char address[REQUEST_ADDRESS_SIZE]; /* of the client, numeric; "" on the Unix socket */
         uint64_t begun_usec;
-        json_object *hidden_disks; /* their ids as keys: hidden_find_disks(); or NULL */
-        bool is_internal;          /* core asks its own node: see router_fn in core/nodes/everywhere.h */
-        reply_fn on_reply;         /* gets the answer to an internal request, with `userdata`, instead of a body */
+        json_object *disk_rights; /* {volume id: enum disk_right}: disk_owners_find(); or NULL */
+        bool is_internal;         /* core asks its own node: see router_fn in core/nodes/everywhere.h */
+        reply_fn on_reply;        /* gets the answer to an internal request, with `userdata`, instead of a body */
 
         bool is_dispatched; /* the handler was called: the answer drops a reference */
         bool is_done;       /* it has its answer: */

@@ -3,7 +3,7 @@
 #include "api/visible.h"
 
 #include "access/access.h"
-#include "api/hidden.h"
+#include "api/disk-owners.h"
 #include "core/config/config.h"
 #include "core/problem/problem.h"
 #include "wire/json-rows.h"
@@ -23,11 +23,19 @@ void volume_classify(const Core *c, const char *storage, const char *volname, ui
 
 static bool is_visible_on(const Request *r, const char *storage, const char *volname)
 {
+        const enum disk_right right = disk_owners_get_right(r, storage, volname);
         uint32_t content, vmid;
+        char number[16];
 
+        if (right == DISK_RIGHT_DENIED)
+                return false;
         volume_classify(r->core, storage, volname, &content, &vmid);
-        return !hidden_is_disk(r, storage, volname) &&
-               access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
+        (void) snprintf(number, sizeof(number), "%u", vmid);
+        /* NoAccess on the number in its name still counts, unless that is only inherited. */
+        if (right == DISK_RIGHT_GRANTED && access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", storage) &&
+            (!access_is_denied(r->core, r->user, "/vms", number) || access_is_denied(r->core, r->user, "/vms", NULL)))
+                return true;
+        return access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
 }
 
 bool volume_is_visible(const Request *r, const char *volname)
@@ -51,9 +59,11 @@ bool storage_is_visible(const Request *r, const char *name)
         return access_may(r->core, r->user, PRIV_SEE_STORAGE | PRIV_DATASTORE_ALLOCATE, "/storage", storage);
 }
 
-bool guest_is_visible(const Request *r, const char *id)
+bool guest_is_visible(const Request *r, const char *id, json_object *row)
 {
-        return access_may(r->core, r->user, PRIV_VM_AUDIT, "/vms", access_name_guest(id));
+        const char *uuid = json_get_uint(row, "vmid", 0) > 0 ? NULL : json_get_string(row, "uuid");
+
+        return access_may(r->core, r->user, PRIV_VM_AUDIT, "/vms", access_identify_guest(r->core, r->user, id, uuid));
 }
 
 void rows_keep(const Request *r, json_object *rows, shows_fn shows)

@@ -16,8 +16,8 @@ bool volume_is_visible(const Request *r, const char *volname);
 bool volid_is_visible(const Request *r, const char *volid);
 /* Takes the id of a storage, or of one of its volumes. */
 bool storage_is_visible(const Request *r, const char *name);
-/* `id`: its VMID, or its name. */
-bool guest_is_visible(const Request *r, const char *id);
+/* `id`: its VMID, or its name. `row` may have its "uuid" and "vmid", or be NULL. */
+bool guest_is_visible(const Request *r, const char *id, json_object *row);
 /* Kind and owner of a volume; both 0 if its name does not tell. */
 void volume_classify(const Core *c, const char *storage, const char *volname, uint32_t *ret_content,
                      uint32_t *ret_vmid);

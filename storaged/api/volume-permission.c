@@ -5,7 +5,7 @@
 #include <storaged/types.h>
 
 #include "access/access.h"
-#include "api/hidden.h"
+#include "api/disk-owners.h"
 #include "api/visible.h"
 
 /* A refusal names the least that would be enough. vmid 0: no privilege on a guest is. */
@@ -40,7 +40,7 @@ int volume_permit_read(const Request *r, struct storaged_error *err)
         volume_classify(r->core, request_get(r, "storage"), volname, &content, &vmid);
         if (content == STORAGED_CONTENT_BACKUP)
                 return require_backups(r, vmid, err);
-        if (hidden_is_disk(r, request_get(r, "storage"), volname))
+        if (disk_owners_get_right(r, request_get(r, "storage"), volname) == DISK_RIGHT_DENIED)
                 vmid = 0;
         return require_owner(r, PRIV_DATASTORE_AUDIT, vmid, PRIV_VM_CONFIG_DISK, err);
 }

@@ -52,6 +52,7 @@
 #include "core/guest/arrival.h"
 #include "core/fencing/upkeep.h"
 #include "core/drain/drain.h"
+#include "core/guest/bind-rights.h"
 #include "core/guest/in-use.h"
 #include "core/guest/ceph-login.h"
 #include "core/guest/definitions.h"
@@ -175,6 +176,7 @@ static const Duty *const duties[] = {
         &configs_duty,          /* core/guest/configs.c */
         &definitions_duty,
         &superseded_duty,
+        &bind_rights_duty,
         &export_duty,          /* core/guest/definitions.c */
         &publish_running_duty, /* core/guest/publish-running.c */
         &follow_duty,          /* core/guest/follow.c */

@@ -36,7 +36,7 @@ static bool shows_guest(const Request *r, json_object *guest)
         rows_keep(r, json_get(guest, "disks"), shows_need);
         rows_keep(r, json_get(guest, "volumes"), shows_volid);
         rows_keep(r, json_get(guest, "open"), shows_volid);
-        return guest_is_visible(r, json_get_string(guest, "id"));
+        return guest_is_visible(r, json_get_string(guest, "id"), guest);
 }
 
 static void on_guests(void *request, const Reply *reply, const struct storaged_error *err)
@@ -104,7 +104,7 @@ static int keep_visible_guests(const Request *r, json_object *policy, const char
         int n = strlist_split(&all, json_get_string(policy, key) ?: "", ",");
 
         for (size_t i = 0; n >= 0 && i < all.n; i++)
-                if (guest_is_visible(r, all.items[i]))
+                if (guest_is_visible(r, all.items[i], NULL))
                         n = strlist_adds(&shown, all.items[i]);
         text = n < 0 ? NULL : strlist_join(&shown, ",");
         return text ? json_add_string(policy, key, text) : -ENOMEM;

@@ -12,9 +12,10 @@
 
 #define JOURNAL_MAX (512u << 10)
 
-static int permit_guest(Core *c, const char *user, const char *guest, struct storaged_error *err)
+static int permit_guest(Core *c, const char *user, const Guest *g, struct storaged_error *err)
 {
-        return access_require(c, user, PRIV_VM_MIGRATE, "/vms", hidden_name_guest(c, user, guest), err);
+        return access_require(c, user, PRIV_VM_MIGRATE, "/vms", hidden_name_guest(c, user, g->id, access_get_uuid(g)),
+                              err);
 }
 
 static int permit_one(const Request *r, struct storaged_error *err)
@@ -28,8 +29,8 @@ static int permit_all(const Request *r, struct storaged_error *err)
         int n = strlist_split(&guests, request_get(r, "vms") ?: "", ",; ");
 
         for (size_t i = 0; n >= 0 && i < guests.n; i++)
-                n = permit_guest(r->core, r->user, guests.items[i], err);
-        return n < 0 || guests.n > 0 ? n : permit_guest(r->core, r->user, NULL, err);
+                n = permit_guest(r->core, r->user, &(Guest) { .id = guests.items[i] }, err);
+        return n < 0 || guests.n > 0 ? n : permit_guest(r->core, r->user, &(Guest) { 0 }, err);
 }
 
 static MigrationRequest read_request(const Request *r, const char *guest, bool is_online)

@@ -4,13 +4,16 @@
 
 #include "access/access.h"
 #include "api/request.h"
+#include "api/visible.h"
 #include "base/macro.h"
 #include "core/config/options.h"
 #include "core/ha/failover/status.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/resources.h"
 #include "core/config/guest-files.h"
+#include "core/guest/definitions.h"
 #include "wire/json.h"
+#include "wire/volname.h"
 
 #define VMID_LOWER 100
 #define VMID_UPPER 1000000 /* the default end of the range for new guests; not part of it */
@@ -207,26 +210,54 @@ static void set_options(Request *r)
                   request_on_reply, r);
 }
 
-/* `data`: the first candidate, and the result. */
-static int skip_used_ids(Core *c, void *data, struct storaged_error *err)
+/* Lists the VMIDs that have a configuration, as the keys of `numbers`. */
+static int list_configured_ids(Core *c, void *numbers, struct storaged_error *err)
 {
         AUTO(freep) uint32_t *used = NULL;
-        int64_t *vmid = data;
         size_t n = 0;
         int r = guests_all_vmids(&c->paths, &used, &n);
 
         if (r < 0)
                 return error_set(err, r, "can't read which guests exist: %s", fs_strerror(r));
-        for (size_t i = 0; i < n; i++)
-                if (used[i] == *vmid)
-                        ++*vmid;
+        for (size_t i = 0; i < n; i++) {
+                char text[16];
+
+                (void) snprintf(text, sizeof(text), "%u", used[i]);
+                if (json_add_bool01(numbers, text, true) < 0)
+                        return error_oom(err);
+        }
         return 0;
+}
+
+/* Lists the VMIDs in the names of libvirt's guests and of their disks, as the keys of `numbers`. */
+static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = job_add_recorded_domains(j, &guests, err);
+
+        INVENTORY_EACH (g, &guests) {
+                if (json_add_bool01(numbers, g->id, true) < 0)
+                        return error_oom(err);
+                GUEST_EACH_NEED (n, g) {
+                        char storage[STORAGE_ID_MAX], text[16];
+                        uint32_t content, vmid;
+                        const char *volname;
+
+                        if (!n->volid || volid_split(n->volid, storage, &volname, NULL) < 0)
+                                continue;
+                        volume_classify(job_get_core(j), storage, volname, &content, &vmid);
+                        (void) snprintf(text, sizeof(text), "%u", vmid);
+                        if (json_add_bool01(numbers, text, true) < 0)
+                                return error_oom(err);
+                }
+        }
+        return r;
 }
 
 static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;
-        AUTO_JSON *options = NULL;
+        AUTO_JSON *options = NULL, *used = json_object_new_object();
         int n = job_read_options(j, &options, err);
         int64_t lower = json_get_int(json_get(options, "next-id"), "lower", VMID_LOWER);
         int64_t upper = json_get_int(json_get(options, "next-id"), "upper", VMID_UPPER);
@@ -235,15 +266,18 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         char text[24];
 
         if (n >= 0)
-                n = job_aside(j, skip_used_ids, &vmid, err);
+                n = job_aside(j, list_configured_ids, used, err);
+        if (n >= 0)
+                n = list_libvirt_ids(j, used, err);
         if (n < 0)
                 return n;
+        while (snprintf(text, sizeof(text), "%lld", (long long) vmid) > 0 && json_get(used, text))
+                vmid++;
         if (wanted && vmid != wanted)
                 return error_set_param(err, -EEXIST, "vmid", "VM %lld already exists", (long long) wanted);
         if (!wanted && vmid >= upper)
                 return error_set(err, -EBUSY, "no guest id below %lld is free: change next-id in datacenter.cfg",
                                  (long long) upper);
-        (void) snprintf(text, sizeof(text), "%lld", (long long) vmid);
         *ret = json_object_new_string(text); /* go-proxmox fails on a number */
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }

@@ -218,8 +218,10 @@ static int publish(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         r = watch(c, err);
-        if (r >= 0 && definitions_find(c, file))
+        if (r >= 0 && definitions_find(c, file)) {
+                duties_notify(c, &(DutyEvent) { DUTY_ON_DOMAINS });
                 r = job_inventory_here(j, &query, &v, err);
+        }
         INVENTORY_EACH (g, &v)
                 if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
                         r = error_oom(err);
@@ -323,29 +325,34 @@ int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct 
         return job_aside(j, drop_other_nodes, &(Search) { uuid, nodes }, err);
 }
 
-int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
+int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then what we have published counts */
         AUTO(record_list_deinit) RecordList records = { 0 };
-        AUTO_JSON *args = NULL, *own = NULL;
         const Core *c = job_get_core(j);
-        const StrList none = STRLIST_INIT;
-        char file[DEFINITION_PATH_SIZE];
-        int r;
+        int r = membership_is_cluster(c->members) ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
 
-        if (definitions_find(c, file) && (args = places_make_args(c)))
-                (void) job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &own, &ignored);
-        if (add_domains(own, c->node, &none, v) < 0)
-                return error_oom(err);
-        r = membership_is_cluster(c->members) ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(c->members, record->name);
 
-                if (r >= 0 && m && !(m->is_local && own) &&
-                    add_domains(json_get(record->data, "guests"), record->name, &none, v) < 0)
+                if (r >= 0 && m && (with_own || !m->is_local) &&
+                    add_domains(json_get(record->data, "guests"), record->name, &STRLIST_INIT, v) < 0)
                         r = error_oom(err);
         }
         return r;
+}
+
+int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then what we have published counts */
+        AUTO_JSON *args = NULL, *own = NULL;
+        const Core *c = job_get_core(j);
+        char file[DEFINITION_PATH_SIZE];
+
+        if (definitions_find(c, file) && (args = places_make_args(c)))
+                (void) job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &own, &ignored);
+        if (add_domains(own, c->node, &STRLIST_INIT, v) < 0)
+                return error_oom(err);
+        return job_add_members_domains(j, !own, v, err);
 }
 
 bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)

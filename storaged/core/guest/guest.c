@@ -14,7 +14,8 @@ json_object *guest_to_summary(const Guest *g)
 
         if (json_add_uint(o, "vmid", g->vmid) < 0 || json_add_string(o, "node", g->node) < 0 ||
             json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
-            json_add_string(o, "name", g->name) < 0 || json_add_string(o, "guest", g->vmid > 0 ? NULL : g->id) < 0)
+            json_add_string(o, "name", g->name) < 0 || json_add_string(o, "guest", g->vmid > 0 ? NULL : g->id) < 0 ||
+            json_add_string(o, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0)
                 return NULL;
         return TAKE(o);
 }

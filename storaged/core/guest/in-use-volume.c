@@ -77,7 +77,7 @@ static int prepare_follower(Job *j, Checked *g, const Guest *guest, const Need *
 {
         int fd = -EBADF, r;
 
-        if (access_require_guest(job_get_core(j), g->request->user, guest->id, err) < 0)
+        if (access_require_guest(job_get_core(j), g->request->user, guest, err) < 0)
                 return -EACCES;
         if (!str_eq(guest->node, job_get_core(j)->node))
                 return error_set(

@@ -173,6 +173,7 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
 
         if (json_add_string(row, "volid", volid) < 0 || json_add_text(row, "guest", g->id) < 0 ||
             json_add_text(row, "name", g->name) < 0 || json_add_string(row, "node", g->node) < 0 ||
+            json_add_string(row, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0 ||
             json_add_string(row, "slot", n->slot) < 0 ||
             json_add_string(row, "owner", guest_owners[g->owner].name) < 0 ||
             json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||

@@ -27,6 +27,7 @@ enum duty_trigger {
         DUTY_ON_VOLUME = 1 << 5,  /* a volume has changed */
         DUTY_ON_LUNS = 1 << 6,    /* there is a new inventory of LUNs, or the last one is outdated */
         DUTY_ON_FILE = 1 << 7,    /* a file in the cluster directory has changed; Duty.files asks for this */
+        DUTY_ON_DOMAINS = 1 << 8, /* this node has libvirt guests, and their definitions may have changed */
 };
 
 /* All of it is borrowed. Events may also come while the daemon starts or stops. */

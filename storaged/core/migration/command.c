@@ -136,7 +136,7 @@ static int choose_guests(Job *j, const Command *c, json_object *rows, struct sto
         INVENTORY_EACH (g, &guests) {
                 if (list && !is_named(&names, g))
                         continue;
-                r = c->permit(job_get_core(j), c->request.user, g->id, list ? err : NULL);
+                r = c->permit(job_get_core(j), c->request.user, g, list ? err : NULL);
                 if (r < 0 && list)
                         return r;
                 if (r >= 0 && json_add_string(json_push_object(rows), "guest", g->id) < 0)

@@ -2,8 +2,9 @@
 #pragma once
 /* The tasks behind `guest migrate` and `guest migrate-all`. A guest under HA is left to its manager. */
 #include "core/migration/migration.h"
+#include "wire/guest.h"
 
-typedef int (*migration_permit_fn)(Core *c, const char *user, const char *guest, struct storaged_error *err);
+typedef int (*migration_permit_fn)(Core *c, const char *user, const Guest *guest, struct storaged_error *err);
 
 /* Both copy their arguments, and reply with a UPID. */
 void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata);

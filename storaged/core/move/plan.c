@@ -620,7 +620,7 @@ int move_require_target(Core *c, const char *user, json_object *name, const char
 /* -EACCES unless the user may change each guest that would follow the volume. This also holds for a drain's moves. */
 static int require_guests(Core *c, const char *user, const GuestUse *use, struct storaged_error *err)
 {
-        int r = use->guest.id ? access_require_guest(c, user ?: ROOT_USER, use->guest.id, err) : 0;
+        int r = use->guest.id ? access_require_guest(c, user ?: ROOT_USER, &use->guest, err) : 0;
 
         for (size_t i = 0; r >= 0 && i < use->followers.n; i++)
                 r = require_guests(c, user, &use->followers.items[i], err);

@@ -25,7 +25,7 @@ static void update_config(Job *j, const Change *c, const char *volid, uint64_t s
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        if (access_require_guest(job_get_core(j), c->user, c->id, &why) < 0 ||
+        if (access_require_guest(job_get_core(j), c->user, &c->guest, &why) < 0 ||
             job_guest_switch(j, &c->guest, &(GuestSwitch) { volid, volid, .size = size }, 1, &why) < 0)
                 job_log(j, "WARN: the size in the guest's configuration is not updated: %s", why.text);
 }

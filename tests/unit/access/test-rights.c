@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "access/bindings.h"
 #include "access/names.h"
 #include "access/rights.h"
 
@@ -135,6 +136,66 @@ static void edited_files_are_understood_and_kept(void **state)
                  ROOT_LINE "\ngroup:g:u@pve::\n\n\n\nuser:u v@pve:1:0:\n");
 }
 
+#define WEB PEOPLE "acl:1:/vms/web:ann@pve:A:\n"
+#define BOUND WEB "#libvirt-guest:web:aa:\n"
+
+static Privileges on_guest(const char *text, const char *name, const char *uuid)
+{
+        AUTO(users_freep) UserConfig *u = parse(text);
+        char path[64];
+
+        (void) snprintf(path, sizeof(path), "/vms/%s", bindings_choose_id(u, "ann@pve", name, uuid));
+        return rights_get(u, "ann@pve", path).all;
+}
+
+/* The file after n1 has seen its guest aa and n2's guest bb under these names. The caller frees it. */
+static char *update(const char *text, char *name_of_aa, char *name_of_bb)
+{
+        const Guest guests[] = { { name_of_aa, .uuid = "aa", .node = "n1" },
+                                 { name_of_bb, .uuid = "bb", .node = "n2" } };
+        const KnownGuests known = { guests, 2, "n1" };
+        AUTO(users_freep) UserConfig *u = parse(text);
+        StrBuf result = STRBUF_INIT;
+
+        assert_false(bindings_are_current(u, &known));
+        assert_int_equal(bindings_update(u, &known), 0);
+        assert_true(bindings_are_current(u, &known));
+        assert_int_equal(users_format(u, &result), 0);
+        return result.data;
+}
+
+static void rights_on_a_name_are_for_one_guest(void **state)
+{
+        AUTO(freep) char *bound = update(WEB, "web", "db"), *ambiguous = update(WEB, "web", "web");
+        AUTO(freep) char *resolved = update(ambiguous, "web", "db");
+
+        (void) state;
+        assert_int_equal(on_guest(WEB, "web", "aa"), A);
+        assert_int_equal(on_guest(bound, "web", "aa"), A);
+        assert_int_equal(on_guest(bound, "shop", "aa"), A);
+        assert_int_equal(on_guest(bound, "web", "bb"), 0);
+        assert_int_equal(on_guest(ambiguous, "web", "aa") | on_guest(ambiguous, "web", "bb"), 0);
+        assert_string_equal(resolved, bound);
+        assert_int_equal(on_guest(BOUND "acl:1:/vms/bb:ann@pve:B:\n", "web", "bb"), B);
+        assert_int_equal(on_guest(BOUND "acl:1:/vms:ann@pve:A,B:\n", "web", "bb"), A);
+        assert_int_equal(on_guest(BOUND "acl:1:/vms:ann@pve:B:\nacl:1:/vms/web:ann@pve:NoAccess:\n", "web", "bb"), 0);
+}
+
+static void rights_follow_a_rename(void **state)
+{
+        AUTO(freep) char *moved = update(BOUND "pool:p::web::\n", "shop", "web"), *number = update(BOUND, "200", "db");
+        AUTO(freep) char *taken = update(BOUND "acl:1:/vms/db:ann@pve:B:\n#libvirt-guest:db:bb:\n", "db", "db");
+
+        (void) state;
+        assert_null(strstr(moved, "web"));
+        assert_non_null(strstr(moved, "pool:p::shop::"));
+        assert_int_equal(evaluate(moved, "ann@pve", "/vms/shop"), A);
+        assert_int_equal(evaluate(number, "ann@pve", "/vms/200"), 0);
+        assert_int_equal(on_guest(number, "200", "aa"), A);
+        assert_int_equal(on_guest(taken, "db", "aa"), A);
+        assert_int_equal(on_guest(taken, "db", "bb"), B);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -143,6 +204,8 @@ int main(void)
                 cmocka_unit_test(pools_add_roles_to_their_members),
                 cmocka_unit_test(tokens_never_exceed_their_user),
                 cmocka_unit_test(disabled_and_expired_callers_are_refused),
+                cmocka_unit_test(rights_on_a_name_are_for_one_guest),
+                cmocka_unit_test(rights_follow_a_rename),
                 cmocka_unit_test(macros_match_the_names),
                 cmocka_unit_test(edited_files_are_understood_and_kept),
         };
