@@ -85,6 +85,22 @@ def no_write_is_lost(w):
             layers_are_thin(w, path)
 
 
+def a_lost_overlay_holds_the_guest_back(w):
+    """After a full disk and a second fault, the definition may lack an overlay. The start must then be refused, and name that overlay."""
+    guest = w.guest
+    if w.n_faults < 2 or not w.are_overlays_unsaved or guest.nodes or guest.has_ha:
+        return
+    for _ in [letter for letter, base in w.overlays.items() if guest.volumes.get(letter) == base]:
+        try:
+            guest.start()
+            raise Violation("no-write-lost", "the guest has started below its overlay")
+        except Refused as e:
+            if not (advice := re.search(r"the overlay \S+(\.\w+) is newer than disk vd(\w)", str(e))):
+                raise Violation("starts-again", str(e)) from None
+        suffix, letter = advice.groups()
+        guest.define(guest.home, guest.volumes | {letter: os.path.splitext(w.overlays[letter])[0] + suffix})
+
+
 def measure_layers(path):
     """For the copy of a logical volume and those beside it: name -> (its size, the end of its image, its data)."""
     reports = {layer: run("qemu-img", "check", "--output=json", str(layer), check=False) for layer in Path(path).parent.glob("*.qcow2")}

@@ -462,7 +462,7 @@ def overlay(w, step, hold):
     except Refused:
         if "full-disk" not in w.cures or name not in w.guest.virsh("domblklist"):  # it fails only after the switch
             raise
-    w.overlays = dict(below)
+    w.overlays, w.are_overlays_unsaved = dict(below), "full-disk" in w.cures
     if w.guest.has_ha and not w.sick:  # otherwise the result of a power cut would depend on the timing
         w.peek(w.guest.home, f"timeout 60 sh -c 'until grep -q {name} /etc/pve/priv/storaged/ha/guests/*.xml; do sleep 0.2; done'")
     if not w.held and not w.cures.keys() - {"storaged", "full-disk"}:  # else a guard may have paused it

@@ -161,6 +161,7 @@ class Player:
         while w.postponed:
             w.eventually(*w.postponed.pop(0))
         w.guest.look()
+        checks.a_lost_overlay_holds_the_guest_back(w)
         checks.guest_writes(w, w.guest)
         checks.insist(min(self.grace, 20), checks.no_write_is_lost, w)
 

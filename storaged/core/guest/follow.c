@@ -33,6 +33,7 @@ typedef struct Followed {
         pid_t pid;
         FsSeen seen;     /* its status file, when its leases were last right */
         FsSeen compared; /* the same, when it was last compared with the definition */
+        bool is_saved;   /* its definition then named the images in use */
         GuestVolumes volumes;
 } Followed;
 
@@ -202,7 +203,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         pid_t pid = 0;
         int r;
 
-        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, err) >= 0)
+        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->is_saved, err) >= 0)
                 f->compared = seen;
         if (memcmp(&seen, &f->seen, sizeof(seen)) == 0 || !membership_is_quorate(job_get_core(j)->members))
                 return 0;
@@ -254,10 +255,13 @@ static int update_guests(Core *c)
 
                 if (all->doubts_all)
                         f->seen = (FsSeen) { 0 };
-                if (strlist_has(&names, f->name))
+                if (strlist_has(&names, f->name)) {
                         r = strlist_adds(&known, f->name);
-                else
-                        drop(all, i);
+                        continue;
+                }
+                if (f->is_saved)
+                        unsaved_forget(c, f->name);
+                drop(all, i);
         }
         all->doubts_all &= r < 0;
         VEC_EACH (name, &names)

@@ -16,6 +16,7 @@
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
+#include "wire/traits.h"
 
 #define PUBLISH_S 10 /* covers a publication, the pause between two signs of life, and clocks that differ */
 #define LINGER_S 60  /* for how long the guests of a lost node may run on */
@@ -255,4 +256,33 @@ int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct st
                         return refuse_overlay(json_get_string(tops, disk->slot), disk->slot, job_get_core(j)->node,
                                               err);
         return 0;
+}
+
+static int check_beside(Job *j, const Need *disk, const KnownLayers *known, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format), *found = NULL;
+        int r;
+
+        if (json_add_uint(args, "after", known->time_s) < 0 ||
+            json_add_bool01(args, "idle-base", known->are_bases_idle) < 0)
+                return error_oom(err);
+        r = job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err);
+        if (r < 0)
+                return r;
+        if (json_get_bool(found, "certain", false))
+                return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);
+        json_object_object_del(found, "overlay"); /* a backup that was interrupted leaves one, too */
+        return newest_judge(disk, known, found, job_get_core(j)->node, err);
+}
+
+int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_bases_idle, struct storaged_error *err)
+{
+        const KnownLayers known = { time_s, .mirrors = &STRLIST_INIT, .are_bases_idle = are_bases_idle };
+        int r = 0;
+
+        GUEST_EACH_NEED (disk, g)
+                if (r >= 0 && need_is_drive(disk) && need_is_unshared(disk) && path_is_local(disk->path) &&
+                    !path_is_device(disk->path))
+                        r = check_beside(j, disk, &known, err);
+        return r;
 }

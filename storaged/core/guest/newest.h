@@ -30,3 +30,8 @@ int newest_judge(const Need *disk, const KnownLayers *known, json_object *found,
 int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err);
 /* The same for a caller that does not change the definition: any newer overlay is -ENOTUNIQ. */
 int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err);
+/*
+ * For a guest that has last run on this node. -ENOTUNIQ if an overlay with libvirt's default name, or an idle base,
+ * was written after one of its disks and since `time_s`. Only the disk's own directory is searched.
+ */
+int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_bases_idle, struct storaged_error *err);

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "core/guest/domain.h"
+#include "core/guest/newest.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "wire/domain-xml.h"
@@ -118,17 +119,88 @@ static const Duty save_duty = {
         .failure = "the stored definition of guest %s may name an image that it has left",
 };
 
-int job_unsaved_check(Job *j, const char *name, struct storaged_error *err)
+/*
+ * Notes on the disk that the guest runs. "commit" is the time of its definition's file when a block job last wrote to a
+ * backing file. That file may then be newer than the disk, although the guest has not switched to it.
+ */
+static void note_run(const Core *c, const char *name, const char *status)
+{
+        const bool is_committing = strstr(status, "<blockjob ") && strstr(status, "commit'");
+        const uint64_t commit_ns = is_committing ? domain_look(c, "etc", name).mtime_ns : 0;
+        AUTO_JSON *old = NULL, *record = json_object_new_object();
+
+        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &old, NULL);
+        if (old && !json_get(old, "refused") && (!is_committing || json_get_uint(old, "commit", 0) == commit_ns))
+                return;
+        if (json_add_uint(record, "commit", commit_ns) >= 0) /* after a failure, the next status tries again */
+                (void) record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, NULL);
+}
+
+int job_unsaved_check(Job *j, const char *name, bool *is_saved, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
+        AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
         char *copy;
 
+        if (!status || domain_xml_read_pid(status) <= 0) /* libvirt also writes a status for a start that is refused */
+                return 0;
+        *is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
+        if (stored)
+                note_run(c, name, status);
         if (duty_has(c, &save_duty, name))
                 return 0;
         if (!may_lag(c, name))
                 return job_aside(j, fill_reserve, NULL, err);
         copy = strdup(name);
         return !copy || duty_add(c, &save_duty, name, copy) == -ENOMEM ? error_oom(err) : 0;
+}
+
+void unsaved_forget(const Core *c, const char *name)
+{
+        AUTO_JSON *record = NULL;
+
+        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &record, NULL);
+        if (!json_get(record, "refused")) /* a revert ends the guest just before it is refused */
+                (void) record_remove(&c->paths, RECORD_GUEST_RUN, name, NULL, NULL);
+}
+
+void unsaved_note_refusal(const Core *c, const char *name, uint64_t attempt)
+{
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &old, NULL);
+        if (json_get(old, "attempt")) /* this may already be a start with the wrong definition */
+                return;
+        /* With the time 0, an overlay of any age counts. */
+        if (json_add_uint(record, "refused", 0) < 0 || json_add_uint(record, "attempt", attempt) < 0 ||
+            record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, &why) < 0)
+                log_warning("guest %s: check its disks before you start it, because a revert has failed: %s", name,
+                            why.text);
+}
+
+int job_unsaved_check_start(Job *j, const char *name, const Guest *g, bool is_plain, uint64_t attempt,
+                            struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const FsSeen file = domain_look(c, "etc", name);
+        AUTO_JSON *record = NULL;
+        uint64_t saved_ns;
+        int r;
+
+        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &record, NULL);
+        if (file.inode == 0 || !record)
+                return 0;
+        if ((!is_plain && !json_get(record, "refused")) || json_get_uint(record, "attempt", 0) == attempt)
+                return 0;
+        saved_ns = json_get_uint(record, "refused", file.mtime_ns);
+        /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
+        r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1,
+                                    json_get_uint(record, "commit", 0) != saved_ns, err);
+        /* An edit that corrects one disk must not end the check of the others. */
+        if (r == -ENOTUNIQ && json_add_uint(record, "refused", saved_ns) >= 0)
+                (void) record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, NULL);
+        return r;
 }
 
 void problems_of_unsaved(Problems *list)

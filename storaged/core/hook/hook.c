@@ -15,6 +15,7 @@
 #include "core/guest/domain.h"
 #include "core/guest/follow.h"
 #include "core/guest/places.h"
+#include "core/guest/unsaved.h"
 #include "core/guest/volumes.h"
 #include "core/ha/failover/agent.h"
 #include "core/hook/definition.h"
@@ -331,11 +332,42 @@ static bool has_to_queue(const Hook *h)
         return false;
 }
 
+static bool is_migrating(const Hook *h)
+{
+        return get_usec_since_announcement(h) < ANNOUNCED_USEC ||
+               migration_get_role(h->core, h->event.name) != MIGRATION_NONE;
+}
+
+/* Whether libvirt is starting a defined guest on other images than those in its stored definition. */
+static bool may_be_revert(const Hook *h)
+{
+        AUTO(freep) char *stored = domain_read_file(h->core, "etc", h->event.name);
+
+        return h->event.operation == HOOK_PREPARE && stored && !h->event.has_managed_save &&
+               domain_xml_has_switched(stored, h->event.xml ?: "") != 0;
+}
+
+/* Whether `virsh start` would do what libvirt is trying. A revert, an arrival or a restore from a file is different. */
+static bool is_plain_start(const Hook *h)
+{
+        const HookEvent *e = &h->event;
+        const bool is_restore = e->operation == HOOK_RESTORE || h->saved.is_restored;
+
+        if (e->operation != HOOK_PREPARE && e->operation != HOOK_RESTORE)
+                return false;
+        if (domain_look(h->core, "etc", e->name).inode == 0 || is_migrating(h))
+                return false;
+        return e->has_managed_save || (!is_restore && !may_be_revert(h));
+}
+
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const Migration *m = &h->migration;
         int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_rivals_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
 
+        if (r >= 0 && !is_migrating(h))
+                r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, is_plain_start(h), h->event.clock,
+                                            err);
         if (r < 0)
                 return r;
         if (m->name && !traces_show_arrival(h->core, m))
@@ -482,20 +514,6 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         return r < 0 ? r : handlers[e->operation](j, h, err);
 }
 
-/* Whether `virsh start` would do what libvirt is trying. A revert, an arrival or a restore from a file is different. */
-static bool is_plain_start(const Hook *h)
-{
-        const HookEvent *e = &h->event;
-        AUTO(freep) char *stored = domain_read_file(h->core, "etc", e->name);
-        const bool is_restore = e->operation == HOOK_RESTORE || h->saved.is_restored;
-
-        if (!stored || (e->operation != HOOK_PREPARE && e->operation != HOOK_RESTORE))
-                return false;
-        if (get_usec_since_announcement(h) < ANNOUNCED_USEC || migration_get_role(h->core, e->name) != MIGRATION_NONE)
-                return false;
-        return e->has_managed_save || (!is_restore && domain_xml_has_switched(stored, e->xml ?: "") == 0);
-}
-
 /* Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. */
 static void queue_start(const Hook *h, struct storaged_error *refusal)
 {
@@ -521,6 +539,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 ha_agent_note_refusal(h->core, h->event.name, r);
                 autostart_note_refusal(h->core, h->event.name, r);
                 queue_start(h, err);
+                if (may_be_revert(h))
+                        unsaved_note_refusal(h->core, h->event.name, h->event.clock);
         } else if (h->event.operation == HOOK_PREPARE) {
                 autostart_cancel(h->core, h->event.uuid);
         }

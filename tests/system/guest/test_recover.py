@@ -117,6 +117,7 @@ class WithoutFence(LibvirtCase):
     def test_one_command_recovers_it_and_neither_a_refusal_nor_a_backup_is_in_the_way(self):
         backups, export = Path(self.tmp, "backups"), self.images / "monday"
         self.n1.d.pvesm("add", "dir", "backups", "--path", backups, "--content", "backup", "--shared", "1")
+        Path(self.n1.root, "var/lib/libvirt/images").mkdir()
         self.n1.d.pvesm("guest", "export", "web", export)
         self.n3.virsh("define", export / "domain.xml")  # a test of the restore
         self.n3.virsh("start", "web")
@@ -154,6 +155,24 @@ class WithoutFence(LibvirtCase):
         self.assertRegex(self.recover("--force").err, "the overlay .*night is newer .* --start 0")
         self.n2.d.pvesm("guest", "recover", "web", "--force", "--start", "0")
         self.assertEqual((bool(self.n2.runs("web")), json.loads(self.copy.read_text())["node"]), (False, "n2"))
+
+    def test_a_refused_revert_does_not_let_it_boot_the_base(self):
+        base, top = Path(self.tmp, "base.xml"), Path(self.tmp, "top.xml")
+        base.write_text(self.n1.virsh("dumpxml", "--inactive", "web").out)
+        self.n1.virsh("snapshot-create-as", "web", "old", "--memspec", f"{self.tmp}/memory", "--diskspec", "vda,snapshot=external")
+        top.write_text(self.n1.virsh("dumpxml", "--inactive", "web").out)
+        self.n1.virsh("destroy", "web")
+        Path(self.disk).with_suffix(".old").touch()
+        self.n2.d.pvesm("activate", self.volid)
+        if int(self.n1.virsh("--version").out.split(".")[0]) >= 10:
+            self.assertIn("active on node 'n2'", self.n1.virsh("snapshot-revert", "web", "old", check=False).err)
+        else:  # it can't revert to such a snapshot, so these are the steps of a newer libvirt
+            self.assertIn("active on node 'n2'", self.n1.virsh("create", base, check=False).err)
+            self.n1.virsh("define", base)
+        self.n2.d.pvesm("deactivate", self.volid)
+        self.assertIn(".old is newer than disk vda", self.n1.virsh("start", "web", check=False).err)
+        self.n1.virsh("define", top)
+        self.n1.virsh("start", "web")
 
     def test_a_start_without_quorum_is_queued(self):
         for vmid, name in (101, "cancelled"), (102, "db"):

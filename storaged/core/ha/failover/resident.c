@@ -509,7 +509,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
                 job_log(j, "warning: %s", why->text);
         r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return domain_may_start_later(r->refusal) || r->refusal == -EBUSY || why->code == -ENOLCK
+                return domain_may_start_later(r->refusal) || r->refusal == -EBUSY || r->refusal == -ENOTUNIQ ||
+                                       why->code == -ENOLCK
                                ? HA_OUTCOME_BLOCKED
                                : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
@@ -519,8 +520,8 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
 /* A disk that is locked or busy holds up every node alike, and so does an image that may be newer. */
 static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
 {
-        const bool is_general =
-                why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY || r->refusal == -EBUSY;
+        const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
+                                r->refusal == -EBUSY || r->refusal == -ENOTUNIQ;
 
         r->blocked_usec = is_general ? 0 : r->blocked_usec ?: now_usec();
         return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
