@@ -104,6 +104,18 @@ class Rbd(WithLibvirt, CephTest):
         self.assertLess(self.d.get(self.d.at("kube", f"/content/{volid}"))["used"], 16 << 20)
         self.assertRegex(self.virsh("domblkinfo", "web", "vdb"), f"Capacity: +{65537 << 10}")
 
+    def test_written_zeroes_take_no_space_with_or_without_a_slice(self):
+        self.add_rbd()
+        os.truncate(self.d.path(self.volid), len(self.data) + 512)  # its copy needs a slice
+        zeroes = self.d.alloc("two", 100, size="32M", format="raw")
+        pathlib.Path(self.d.path(zeroes)).write_bytes(bytes(32 << 20))
+        self.boot(self.volid, zeroes)
+        for volid in zeroes, self.volid:
+            moved = self.d.pvesm("move", volid, "kube")
+            self.assertNotIn("will take space", moved.out + moved.err)
+            if volid == zeroes:
+                self.assertLess(self.d.get(self.d.at("kube", f"/content/{self.d.volids('kube')[0]}"))["used"], 20 << 20)
+
     def test_a_target_that_libvirt_cannot_open_is_refused(self):
         self.python("rbd.RBD().namespace_create(io('rbd'), 'site')")
         self.add_rbd("space", "rbd", namespace="site")

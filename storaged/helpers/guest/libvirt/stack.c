@@ -233,20 +233,75 @@ static int raise_bitmaps(const Stack *s)
         return reopen_node(s, below, true);
 }
 
-/* Zeroes take no space in an RBD image only if they may be unmapped. The node keeps its slice. */
-static int reopen_raw(const Stack *s, const xmlNode *layer)
+/* The options of a raw node above the layer's storage. The node keeps its slice. */
+static int describe_raw_node(const xmlNode *layer, const char *name, json_object *node)
 {
         const char *size = xml_get(xml_child(xml_child(xml_child(layer, "source"), "slices"), "slice"), "size");
-        char name[NODE_SIZE], file[NODE_SIZE];
-        AUTO_JSON *args = json_object_new_object();
-        AUTO_JSON *node = TEXTS("driver", "raw", "node-name", name_node(layer, "format", name), "file",
-                                name_node(layer, "storage", file), "detect-zeroes", "unmap");
-        int r = add_settings(s->top, node) ?: json_add_string(node, "discard", "unmap");
+        char file[NODE_SIZE];
 
-        if (r >= 0 && size)
-                r = json_add_uint(node, "offset", 0) ?: json_add_uint(node, "size", strtoull(size, NULL, 10));
-        r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
-        return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
+        if (json_add_string(node, "driver", "raw") < 0 || json_add_string(node, "node-name", name) < 0 ||
+            json_add_string(node, "file", name_node(layer, "storage", file)) < 0)
+                return -ENOMEM;
+        if (size && (json_add_uint(node, "offset", 0) < 0 || json_add_uint(node, "size", strtoull(size, NULL, 10)) < 0))
+                return -ENOMEM;
+        return 0;
+}
+
+static int add_rbd_login(const char *user, const char *name, json_object *node)
+{
+        json_object *modes = json_ensure(node, "auth-client-required", json_object_new_array);
+        AUTO(freep) char *secret = NULL;
+
+        if (str_printf(&secret, "%s-auth-secret0", name) < 0 || json_add_string(node, "key-secret", secret) < 0 ||
+            json_push_unique(modes, "cephx") < 0 || json_push_unique(modes, "none") < 0)
+                return -ENOMEM;
+        return json_add_string(node, "user", user);
+}
+
+/* The options with which libvirt has opened an RBD image. QEMU refuses to reopen the node if one of them differs. */
+static int describe_rbd_node(const xmlNode *layer, const char *name, json_object *node)
+{
+        const xmlNode *source = xml_child(layer, "source");
+        const char *path = xml_get(source, "name") ?: "", *user = xml_get(xml_child(source, "auth"), "username");
+        AUTO(freep) char *pool = strndup(path, strcspn(path, "/"));
+
+        if (!pool || json_add_string(node, "driver", "rbd") < 0 || json_add_string(node, "node-name", name) < 0 ||
+            json_add_string(node, "pool", pool) < 0 ||
+            json_add_string(node, "image", str_skip(path + strlen(pool), "/")) < 0 ||
+            json_add_string(node, "conf", xml_get(xml_child(source, "config"), "file")) < 0)
+                return -ENOMEM;
+        for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
+                if (json_push(json_ensure(node, "server", json_object_new_array),
+                              TEXTS("host", xml_get(host, "name"), "port", xml_get(host, "port") ?: "0")) < 0)
+                        return -ENOMEM;
+        return user ? add_rbd_login(user, name, node) : 0;
+}
+
+/* The options of a raw layer's topmost node. Since version 10, libvirt may give such a layer no format node. */
+static int describe_top_node(json_object *nodes, const xmlNode *layer, json_object *node)
+{
+        char name[NODE_SIZE];
+
+        if (json_find_row(nodes, "node-name", name_node(layer, "format", name)))
+                return describe_raw_node(layer, name, node);
+        if (json_find_row(nodes, "node-name", name_node(layer, "slice-sto", name)))
+                return describe_raw_node(layer, name, node);
+        return describe_rbd_node(layer, name_node(layer, "storage", name), node);
+}
+
+/* Zeroes take no space in an RBD image only if they may be unmapped. */
+static int reopen_raw(const Stack *s, const xmlNode *layer)
+{
+        AUTO_JSON *args = json_object_new_object(), *node = TEXTS("detect-zeroes", "unmap"), *nodes = NULL;
+        int r = domain_list_nodes(s->domain, &nodes, s->err);
+
+        if (r < 0)
+                return r;
+        if (describe_top_node(nodes, layer, node) < 0 || add_settings(s->top, node) < 0 ||
+            json_add_string(node, "discard", "unmap") < 0 ||
+            json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)) < 0)
+                return -ENOMEM;
+        return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
 }
 
 static int op_thin_copy(Stack *s)
