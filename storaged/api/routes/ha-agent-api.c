@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The agent of high availability on one node. */
+#include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"
@@ -28,7 +29,8 @@ static void gate(Request *r)
 static void adopt(Request *r)
 {
         const HaAdoption adoption = { request_get(r, "sid"), request_get(r, "domain"), request_get(r, "volumes"),
-                                      params_get_bool(&r->params, "dry-run", false) };
+                                      params_get_bool(&r->params, "dry-run", false),
+                                      .with_definition = str_eq(r->user, ROOT_USER) };
 
         ha_adopt_here(r->core, &adoption, request_on_reply, r);
 }

@@ -1035,6 +1035,15 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: self.n3.online() == ["n1", "n3"] and self.n3.is_writable(), "n2 is lost")
         self.cli_refused(self.n3.d.pvesm("free", volume, check=False), text="web")
 
+    def test_a_namesake_that_starts_before_the_adoption_is_not_taken_for_the_guest(self):
+        self.n2.runs = lambda name: False  # its `web` is not a second copy
+        self.ha("add", "vm:web", "--state", "ignored")  # so that the adoption waits
+        self.define(self.n2, "web", self.n2.d.path(self.n2.d.alloc("shared", 200, size="1M")))
+        self.n2.virsh("start", "web")
+        self.ha("set", "vm:web", "--state", "started")
+        self.wait(lambda: self.n1.runs("web"), "the guest that was added runs")
+        self.assertTrue(self.n2.pid_of("web"))
+
     def test_a_new_owner_replaces_a_copy_that_it_could_not_remove_before(self):
         self.add()
         self.wait(lambda: self.results(self.n1, "hastart"), "HA has seen it run")  # an earlier end would be a failed start

@@ -62,7 +62,7 @@ static const char *get_pair(const HaEdit *edit, const char *key)
 }
 
 /* For a new resource, or new volumes. It turns autostart off, so all else that can refuse the change comes first. */
-static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
+static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(ha_config_deinit) HaConfig after = { 0 };
@@ -78,9 +78,9 @@ static int adopt(Job *j, const HaEdit *edit, struct storaged_error *err)
                 return error_oom(err);
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
-                return job_ha_adopt(j, resource, NULL, err);
+                return job_ha_adopt(j, resource, ret_xml, err);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
-        return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, NULL, err);
+        return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, ret_xml, err);
 }
 
 /* A failover would not wait for the fence of a volume that the unit still has open, and nobody would release it. */
@@ -164,7 +164,8 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         bool is_removal = is_resource && edit->kind == HA_EDIT_REMOVE;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int r = is_new || get_pair(edit, "volumes") ? adopt(j, edit, err) : 0;
+        AUTO(freep) char *xml = NULL;
+        int r = is_new || get_pair(edit, "volumes") ? adopt(j, edit, &xml, err) : 0;
 
         if (r >= 0)
                 r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
@@ -182,6 +183,9 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
                 r = check_set(&s, edit, err);
         if (r >= 0 && is_new)
                 r = forget(j, &s, edit->id, err);
+        /* Its UUID tells the guest that was checked from a namesake that appears before the manager has found it. */
+        if (r >= 0 && is_new && xml)
+                r = job_ha_definition_write(j, edit->id, xml, err);
         r = r ?: write_texts(j, &s, &t, err);
         if (r >= 0 && is_removal) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and does no harm */

@@ -12,7 +12,7 @@
 
 typedef struct Adoption {
         HaGuest guest;
-        bool is_dry_run;
+        bool is_dry_run, with_definition;
 } Adoption;
 
 static void adoption_free(void *data)
@@ -29,6 +29,7 @@ static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         AUTO_JSON *answer = json_object_new_object();
         json_object *storages = json_ensure(answer, "storages", json_object_new_array);
+        AUTO(domain_deinit) Domain domain = { 0 };
         HaSighting seen = { 0 };
         Adoption *a = data;
         int r;
@@ -38,8 +39,12 @@ static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_erro
         r = a->guest.runner->find(j, &a->guest, false, &seen, err);
         if (r >= 0)
                 r = a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err);
+        if (r >= 0 && a->with_definition && profile.is_known && a->guest.runner == &ha_domain_runner)
+                r = job_domain_read(j, a->guest.name, &domain, err);
         if (r < 0)
                 return r;
+        if (json_add_string(answer, "xml", domain.xml) < 0)
+                return error_oom(err);
         r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0)
                                                                ?: json_add_uint(answer, "memory", profile.memory);
         for (size_t i = 0; r >= 0 && i < profile.storages.n; i++)
@@ -68,8 +73,10 @@ void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userd
                                                          .domain = (char *) adoption->domain,
                                                          .volumes = volumes }) < 0))
                 adoption_free(TAKE(a));
-        if (a)
+        if (a) {
                 a->is_dry_run = adoption->is_dry_run;
+                a->with_definition = adoption->with_definition && !adoption->is_dry_run;
+        }
         job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
                   fn, userdata);
 }
@@ -159,20 +166,7 @@ static int choose(const HaSection *s, const Answers *answers, const NodeAnswer *
         return 0;
 }
 
-static int take_profile(const HaSection *s, json_object *answer, HaProfile *ret)
-{
-        json_object *storages = json_get(answer, "storages");
-        int r = 0;
-
-        ret->is_known = true;
-        ret->memory = json_get_uint(answer, "memory", 0);
-        ret->can_migrate = s->type == HA_TYPE_VM;
-        for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++)
-                r = strlist_adds(&ret->storages, json_object_get_string(json_get_row(storages, i)) ?: "");
-        return r;
-}
-
-int job_ha_adopt(Job *j, const HaSection *resource, HaProfile *ret, struct storaged_error *err)
+int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
         AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
@@ -189,7 +183,10 @@ int job_ha_adopt(Job *j, const HaSection *resource, HaProfile *ret, struct stora
         r = ask(j, resource, &online, true, &checked, err) ?: choose(resource, &checked, &chosen, err);
         if (r < 0)
                 return r;
-        if (strlist_adds(&home, chosen->node) < 0 || (ret && take_profile(resource, chosen->data, ret) < 0))
+        if (strlist_adds(&home, chosen->node) < 0)
                 return error_oom(err);
-        return resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
+        r = resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
+        if (r < 0 || changed.n == 0)
+                return r;
+        return str_set(ret_xml, json_get_string(changed.items[0].data, "xml")) < 0 ? error_oom(err) : 0;
 }
