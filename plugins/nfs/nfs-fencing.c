@@ -193,7 +193,7 @@ static int try_on_mount_as(const Link *l, int mount, const struct passwd *user, 
 /* Whether libnfs can't talk to the server, as far as its last attempt has shown. */
 static bool needs_mount(const Link *l)
 {
-        return l->server->needs_kernel || (!l->nfs && l->lacks_v4_0);
+        return l->server->needs_kernel || (!l->nfs && (l->lacks_v4_0 || l->is_v4_rejected));
 }
 
 /* Tries as root, on a mount if libnfs can't. *ret_mount then gets its descriptor, unless the server refuses it. */

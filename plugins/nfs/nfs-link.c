@@ -258,6 +258,7 @@ static int try_version(Link *l, uint32_t version, uint64_t deadline_ms, STORAGED
                 r = -ENOENT;
         if (r < 0) {
                 l->lacks_v4_0 |= strstr(nfs_get_error(l->nfs) ?: "", "MINOR_VERS_MISMATCH") != NULL;
+                l->is_v4_rejected |= version == 4 && r == -EPROTO;
                 r = mount_error(l, r, version, port, nfs_get_error(l->nfs), err);
                 link_drop(l);
                 return r;
@@ -280,7 +281,7 @@ int link_open(Link *l, STORAGED_ERR)
 
         if (l->nfs)
                 return 0;
-        l->lacks_v4_0 = false;
+        l->lacks_v4_0 = l->is_v4_rejected = false;
         if (first == 3 && !l->server->version && !l->server->mount_port && portmap_is_silent(l->server))
                 return try_version(l, 4, deadline_ms, err);
         r = try_version(l, first, deadline_ms, err);

@@ -19,6 +19,7 @@ typedef struct Link {
         uint32_t version;        /* of the current connection, or of the last one that worked; 0: none yet */
         uint32_t preferred;      /* try it first if the options don't set a version; 0: none */
         bool lacks_v4_0;         /* the server has refused that, the only minor version of libnfs */
+        bool is_v4_rejected;     /* by RPC, as Linux does for a client without any export; libnfs hides the reason */
         uint64_t slow_until_ms;  /* set when the time for connecting has run out while the server still answered */
         char addr[INET6_ADDRSTRLEN];
 } Link;

@@ -13,6 +13,13 @@ from labseparate import PATIENCE, SeparateWords
 SERVER = "10.77.2.1"
 ALL = "10.77.0.0/16"
 OPEN_CONFIRM = 20  # an operation of NFS 4.0, which here only libnfs speaks
+TRIAL = r"""
+import socket
+s = socket.socket(socket.AF_UNIX)
+s.connect("/run/storaged/api.sock")
+s.sendall(b"POST /api2/json/nodes/localhost/fence-step?storage=shut&action=fence-try&params=%7B%7D HTTP/1.0\r\nContent-Length: 0\r\n\r\n")
+print(s.makefile().read())
+"""
 
 
 class State(SeparateWords, LabCase):
@@ -24,6 +31,10 @@ class State(SeparateWords, LabCase):
 
     def wait_for(self, n, script):
         wait_until(lambda: self.on(n, script, timeout=PATIENCE)[0] == 0, f"n{n}: {script}", 180, 2)
+
+    def wait_unmounted(self):
+        for n in 1, 2:
+            self.wait_for(n, "! grep -E ' nfs4? ' /proc/mounts")
 
     def export(self, name, fsid, clients=ALL):
         self.sh(1, f"mkdir -p /srv/{name}; mountpoint -q /srv/{name} || mount -t tmpfs -o mode=755 none /srv/{name};"
@@ -78,10 +89,18 @@ class State(SeparateWords, LabCase):
         for command in "doctor", "alloc old 100 '' 4M --format qcow2":
             self.assertIn("has no lock service", self.on(2, f"pvesm {command} 2>&1", timeout=PATIENCE)[1])
 
+    def test_3_a_server_that_rejects_all_calls(self):
+        """Linux does so if a client has no export at all. libnfs can't tell that from a fault."""
+        self.sh(2, f"pvesm add nfs shut --server {SERVER} --export /shut --options vers=4.2 --disable 1")
+        self.addCleanup(self.sh, 2, "pvesm remove shut")
+        self.wait_unmounted()
+        self.sh(1, "exportfs -au; exportfs -f")
+        self.addCleanup(self.sh, 1, f"exportfs -o ro,fsid=0,no_subtree_check {ALL}:/srv")
+        self.assertIn("does not let it mount", self.must(2, "python3 -", stdin=TRIAL.encode(), timeout=PATIENCE))
+
     def test_4_a_separation_onto_nfs_4_2(self):
         """The commands of docs/separate.md. Both storages are on a server that libnfs can't talk to."""
-        for n in 1, 2:
-            self.wait_for(n, "! grep -E ' nfs4? ' /proc/mounts")
+        self.wait_unmounted()
         self.sh(1, "rpc.nfsd 0")
         self.serve("-N 3 -N 4.0 -N 4.1 -V 4.2")
         self.assertRegex(self.sh(1, "cat /proc/fs/nfsd/versions"), r"-3 .*-4\.0 -4\.1 \+4\.2")
