@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "core/config/foreign.h"
@@ -22,6 +23,7 @@
 #define FRESH_USEC (200 * USEC_PER_MSEC)        /* newer figures are used as they are */
 #define GRACE_KNOWN_USEC (8 * USEC_PER_MSEC)    /* for storages with a known state */
 #define GRACE_UNKNOWN_USEC (45 * USEC_PER_MSEC) /* for storages that were never asked */
+#define GRACE_CHANGED_USEC USEC_PER_SEC         /* at most, for storages that this node has changed */
 #define GRACE_FRESH_USEC (5 * USEC_PER_SEC)     /* longer than a status may take */
 #define GRACE_EACH_USEC UINT64_C(50)            /* added for each storage that is asked */
 
@@ -323,10 +325,17 @@ static int on_grace_over(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-static bool query_refresh(StatusQuery *q)
+static uint64_t grace_for(const StorageStatus *known)
 {
-        bool any_unknown = false;
-        uint64_t now = now_usec();
+        if (known->state == STORAGE_ACTIVE && known->checked_usec == 0) /* see storage_touch() */
+                return MIN(GRACE_UNKNOWN_USEC + 10 * known->latency_usec, GRACE_CHANGED_USEC);
+        return known->state == STORAGE_UNKNOWN ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
+}
+
+/* Returns how long to wait for the answers. */
+static uint64_t query_refresh(StatusQuery *q)
+{
+        uint64_t now = now_usec(), grace = 0;
 
         for (size_t i = 0; i < q->core->config->n_storages; i++) {
                 const StorageConfig *s = q->core->config->storages[i];
@@ -340,11 +349,11 @@ static bool query_refresh(StatusQuery *q)
                     (known->state == STORAGE_UNRESPONSIVE ||
                      (!q->filter.is_patient && known->checked_usec && now - known->checked_usec < FRESH_USEC)))
                         continue;
-                any_unknown |= known->state == STORAGE_UNKNOWN;
+                grace = MAX(grace, grace_for(known));
                 q->n_pending++;
                 storage_refresh(q->core, s, on_refreshed, q);
         }
-        return any_unknown;
+        return grace;
 }
 
 void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userdata)
@@ -369,7 +378,7 @@ void status_query(Core *c, const StatusFilter *filter, reply_fn fn, void *userda
                 return;
         }
         q->n_pending = 1; /* held until all are asked */
-        grace = query_refresh(q) ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
+        grace = query_refresh(q);
         if (filter->is_fresh || filter->is_patient)
                 grace = GRACE_FRESH_USEC;
         q->n_pending--;

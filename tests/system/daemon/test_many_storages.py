@@ -138,6 +138,13 @@ class Hanging(Many):
     def test_more_hang_than_may_be_abandoned(self):
         self.hang(names(2 * POOL_SIZE, "bad"), ("--max-abandoned", "1"))
 
+    def test_the_status_after_a_change_waits_for_new_figures(self):
+        with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
+            fs.df_seconds = 0.1
+            self.start(self.dirs(["slow"], fs.path))
+            self.d.pvesm("alloc", "slow", "100", "vm-100-disk-0.raw", "1M", check=False)  # a failure may use space, too
+            self.assertIn("age", self.rows()["slow"])  # outdated figures have none
+
     def test_a_storage_that_stays_slow_is_active_again(self):
         with contextlib.closing(HangFs(self.tmp + "/fuse")) as fs:
             self.start(self.dirs(["slow"], fs.path))
