@@ -10,7 +10,7 @@
 #include "base/str.h"
 
 #define RESERVE_PERCENT_MAX 5
-#define METADATA_FOR_GROWTH 3072 /* bytes for the segments with which one disk grows to a terabyte */
+#define METADATA_FOR_GROWTH 8192 /* bytes for the segments with which one disk grows to a terabyte */
 #define METADATA_FOR_VOLUME 1024
 #define METADATA_FRACTION_MAX 8 /* of the area, half of which LVM keeps for the previous version */
 

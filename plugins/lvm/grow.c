@@ -35,6 +35,7 @@ const struct storaged_property grow_params[] = {
           .description = "The size that its logical volume should have, in bytes." },
         { .name = "uuid", .type = STORAGED_PROPERTY_STRING, .description = "The UUID that its device must have." },
         { .name = "for-guest", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use the reserve if necessary." },
+        { .name = "early", .type = STORAGED_PROPERTY_BOOLEAN, .description = "For a guest that still has room." },
         { .name = "for-merge", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Use all of the reserve." },
         { .name = "shared", .type = STORAGED_PROPERTY_BOOLEAN, .description = "The volume is being migrated." },
         { .name = "outgrown", .type = STORAGED_PROPERTY_BOOLEAN, .description = "Exceed the size of a full image." },
@@ -188,7 +189,7 @@ typedef struct Growth {
         const char *name;
         DmDevice device;
         uint64_t bytes;
-        bool is_for_guest, is_for_merge, is_shared, is_unlocked, is_outgrown;
+        bool is_for_guest, is_for_merge, is_early, is_shared, is_unlocked, is_outgrown;
 } Growth;
 
 static uint64_t get_new_size(const Growth *g, const VgLv *lv)
@@ -227,15 +228,16 @@ static bool has_same_luns(const Vg *v)
 }
 
 /* Other workers and nodes may have taken space, or added disks and snapshots, since the last report. */
-static bool has_plenty(const Lvm *l, uint64_t more)
+static bool has_plenty(const Lvm *l, uint64_t more, bool is_early)
 {
         const Vg *v = &l->state;
+        const uint64_t kept = is_early ? thin_reserve_max(l) : thin_reserve_max(l) / 2;
         uint64_t n_free = 0;
 
         for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++)
                 if (pv->has_mda && mda_read_free(pv->device, &n_free) == 0)
                         break;
-        return n_free * v->extent / PLENTY >= more + thin_reserve_max(l) / 2 / PLENTY;
+        return n_free * v->extent / PLENTY >= more + kept / PLENTY;
 }
 
 /* -EAGAIN: the last report is not enough to go by. */
@@ -246,9 +248,20 @@ static int extend_at_once(const Growth *g, struct storaged_error *err)
         uint64_t bytes = lv ? get_new_size(g, lv) : 0;
 
         if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
-            !has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes))
+            !has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes, g->is_early))
                 return -EAGAIN;
         return extend(g, bytes, err);
+}
+
+/* Takes at most half of what is free beyond the reserve, because other guests may need room sooner. */
+static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
+{
+        const Lvm *l = g->l;
+        const uint64_t usable = (l->state.free - MIN(l->state.free, thin_reserve(l))) / 2;
+
+        if (usable < MIN(bytes - lv->bytes, l->thin_step))
+                return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
+        return extend(g, lvm_round_up(l, MIN(bytes, lv->bytes + usable)), err);
 }
 
 static int extend_by_report(const Growth *g, struct storaged_error *err)
@@ -275,6 +288,8 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
                 return 0;
         if (!g->is_for_guest)
                 return thin_spare_reserve(l, g->name, bytes - lv->bytes, err) ?: extend(g, bytes, err);
+        if (g->is_early)
+                return extend_early(g, lv, bytes, err);
         if (l->state.free == 0)
                 return error_set(err, -ENOSPC, "volume group \"%s\" is full", l->vg);
         usable = g->is_for_merge ? l->state.free : thin_free_for_guests(l);
@@ -328,6 +343,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .bytes = strtoull(storaged_config_get(args, "size") ?: "", NULL, 10),
                      .is_for_guest = storaged_config_get_bool(args, "for-guest"),
                      .is_for_merge = storaged_config_get_bool(args, "for-merge"),
+                     .is_early = storaged_config_get_bool(args, "early"),
                      .is_shared = storaged_config_get_bool(args, "shared"),
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
@@ -335,7 +351,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
         AUTO(closep) int lock = r < 0 ? r : thin_lock_size(l, g.name, true, err);
         uint64_t before;
 
-        g.is_for_guest |= g.is_for_merge;
+        g.is_for_guest |= g.is_for_merge || g.is_early;
         r = lock < 0 && lock != -ENOENT ? lock : dm_lookup(l->vg, g.name, &g.device, err);
         if (r < 0)
                 return r;

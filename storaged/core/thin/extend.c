@@ -137,6 +137,14 @@ typedef struct Extension {
         uint64_t bytes; /* wanted; after each node, what that one has */
 } Extension;
 
+/* The plugin's parameter that says how much of the free space a guest may take. A node of 0.4.0 lacks "early". */
+static const char *get_purpose(const ThinCall *call, bool is_local)
+{
+        if (call->is_for_merge)
+                return "for-merge";
+        return call->is_early && is_local ? "early" : "for-guest";
+}
+
 static int extend_on(Job *j, Extension *e, const char *node, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -152,7 +160,7 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                              { "size", size },
                                              { "uuid", e->call->uuid },
                                              { "unlocked", e->lock ? NULL : "1" },
-                                             { e->call->is_for_merge ? "for-merge" : "for-guest",
+                                             { get_purpose(e->call, str_eq(node, c->node)),
                                                e->call->is_for_guest ? "1" : NULL },
                                              { "shared", e->is_shared ? "1" : NULL },
                                              { "outgrown", e->call->is_outgrown ? "1" : NULL } } };

@@ -14,6 +14,7 @@ typedef struct ThinCall {
         const char *uuid; /* of its device; or NULL */
         bool is_for_guest;
         bool is_for_merge; /* with that: it may take even what guests leave of the reserve */
+        bool is_early;     /* with is_for_guest: the guest still has room, so the reserve stays untouched */
         bool is_outgrown;  /* the image needs more than the size that LVM has on record allows */
         bool has_locks;    /* the storage has its own, so the cluster's lock is needed only during a migration */
 } ThinCall;

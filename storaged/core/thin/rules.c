@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
+#define HEADROOM_S 600                 /* enough for the reboot of a node that keeps the group from changing */
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
@@ -14,13 +15,27 @@ static uint64_t get_used(const ThinFill *f)
         return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);
 }
 
-uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
+/* The room that the guest may fill before an extension has ended. */
+static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
 {
         uint64_t meanwhile = f->rate * ((p->delay_usec + THIN_POLL_USEC) / USEC_PER_MSEC) / 1000;
         /* A burst into a nearly empty image says little about what follows. */
         uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4);
 
         return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
+}
+
+/* The headroom stays an eighth of the data below the bound, or a fast guest's disk would grow in tiny pieces. */
+uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t headroom = MIN(f->rate * HEADROOM_S, get_used(f) / 8 * 3 + p->step);
+
+        return MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : headroom);
+}
+
+bool thin_is_urgent(const ThinFill *f, const ThinPace *p)
+{
+        return get_used(f) + get_urgent_margin(f, p) >= f->size;
 }
 
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
@@ -68,8 +83,13 @@ bool thin_needs_look(const ThinFill *f, const ThinPace *p)
         uint64_t threshold = thin_get_threshold(f, p), distance = threshold - MIN(threshold, f->end);
 
         if (!f->is_exact)
-                distance = MIN(distance, thin_get_margin(f, p) / 4);
+                distance = MIN(distance, get_urgent_margin(f, p) / 4);
         return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * THIN_WRITE_COST >= distance;
+}
+
+bool thin_may_overflow(const ThinFill *f)
+{
+        return f->size >= f->limit && f->end + f->written + f->n_writes * THIN_WRITE_COST + IN_FLIGHT >= f->size;
 }
 
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec)

@@ -27,12 +27,15 @@ typedef struct ThinFill {
         uint64_t written, n_writes; /* since QEMU, or the kernel for it, was last asked */
         bool is_exact;              /* QEMU has written at `end`, so no earlier guest has got further */
         bool is_blind;              /* QEMU does not answer, or does not report this device */
+        bool is_space_short;        /* the group has no space for growth that is not urgent */
 } ThinFill;
 
-/* The room at which the disk has to grow. */
+/* The room at which the disk grows: ten minutes at the guest's rate, as far as the bound on its size allows. */
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p);
 /* The offset at which that is reached; 0: it has its full size. */
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p);
+/* Whether the guest may be paused unless the disk grows now. */
+bool thin_is_urgent(const ThinFill *f, const ThinPace *p);
 /* The size to extend it to now; 0: it has room. */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
 /*
@@ -44,6 +47,8 @@ uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
 uint64_t thin_get_usec_left(const ThinFill *f);
 /* Whether the writes since the last answer may have passed the threshold. */
 bool thin_needs_look(const ThinFill *f, const ThinPace *p);
+/* Whether the next write may pass the end of a device that has its full size, as after clusters have leaked. */
+bool thin_may_overflow(const ThinFill *f);
 
 /* A peak counts at once, and is forgotten slowly. */
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);

@@ -17,6 +17,7 @@
 #define LIST_DISK_USEC (USEC_PER_SEC / 2)       /* at least that for each disk, which bounds the cost */
 #define LIST_RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_USEC USEC_PER_SEC
+#define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */
 
 /* --- which disks there are */
 
@@ -55,6 +56,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
         d->storage = s; /* of several on one group, any will do */
         d->fill.size = size;
+        d->fill.is_space_short = false;
         d->listed_limit = limit;
         thin_update_limit(d);
         d->is_behind = json_get_bool(row, "behind", false);
@@ -130,6 +132,7 @@ static ThinCall call_for(const ThinDisk *was)
                             was->volname,
                             was->uuid,
                             .is_for_guest = thin_disk_is_for_guest(was),
+                            .is_early = !was->is_behind && !thin_is_urgent(&was->fill, &s->pace),
                             .is_outgrown = thin_get_wanted(&was->fill, &s->pace) > was->listed_limit,
                             .has_locks = s->has_locks };
 }
@@ -208,6 +211,11 @@ static void grow(Job *j, const ThinDisk *was)
         else
                 r = job_thin_extend(j, &call, thin_get_wanted(&was->fill, &s->pace) ?: was->fill.size, &size, &err);
         d = find_again(j, was);
+        if (d && r == -ENOSPC && call.is_early) {
+                d->fill.is_space_short = true;
+                d->wanted_usec = 0;
+                return;
+        }
         if (d && r < 0)
                 note_refusal(job_get_core(j)->thin, d, &err);
         if (!d || r < 0)
@@ -221,6 +229,7 @@ static void grow(Job *j, const ThinDisk *was)
                 d->retry_usec = now_usec() + RETRY_USEC;
         if (!d->failure)
                 s->pace.delay_usec = thin_note_delay(s->pace.delay_usec, usec);
+        s->rest_until_usec = now_usec() + REST_FACTOR * s->pace.delay_usec;
         (void) thin_note_failure(&d->failure, NULL);
         d->fill.size = size;
         d->is_behind = false;

@@ -23,6 +23,7 @@
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
 #define TRIM_SPACING_USEC USEC_PER_SEC /* times the number of disks, which bounds the cost of looking for trims */
+#define OVERFLOW_SPACING_USEC (10 * USEC_PER_SEC)
 #define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
 
 static int by_device(const void *key, const void *item)
@@ -181,6 +182,8 @@ static bool needs_room(Core *c, const ThinDisk *d)
 
         if (!d->guest || !d->is_written || thin_get_wanted(&d->fill, &d->storage->pace) == 0)
                 return false;
+        if (now_usec() < d->storage->rest_until_usec && !thin_is_urgent(&d->fill, &d->storage->pace))
+                return false;
         if (guest_process_get_start((pid_t) d->guest->process.pid, &started) != -ESRCH)
                 return true;
         thin_search_guests(c);
@@ -197,6 +200,9 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
                 thin_look_at(g,
                              MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                   : THIN_POLL_USEC)));
+        /* No counter of the kernel shows a write beyond the end of the device. */
+        if (g && !g->is_being_asked && thin_may_overflow(&d->fill))
+                thin_look_at(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
         /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
         if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
                 d->is_measured = false;

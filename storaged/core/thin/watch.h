@@ -26,6 +26,7 @@ typedef struct ThinStorage {
         ThinPace pace;
         uint64_t list_usec; /* when to list its disks again; UINT64_MAX: after an event */
         uint64_t full_until_usec;
+        uint64_t rest_until_usec; /* until then, only urgent growth is wanted */
         bool has_locks, is_worker_outdated;
         bool wipes;    /* saferemove: only `reclaim` may return room that once had data */
         char *failure; /* of the last listing; or NULL */

@@ -22,11 +22,53 @@ static void the_margin_follows_the_rate_and_the_delay(void **state)
         assert_int_equal(thin_get_margin(&f, &pace), 512 * MIB);
         assert_int_equal(thin_get_wanted(&f, &pace), 0);
         f.rate = 1000 * MIB;
+        assert_int_equal(thin_get_margin(&f, &pace), 1408 * MIB);
+        f.is_space_short = true;
         assert_int_equal(thin_get_margin(&f, &pace), 1032 * MIB);
         assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 1280 * MIB);
         assert_int_equal(thin_get_wanted(&f, &pace), 3584 * MIB - GIB / 3);
         f.size = f.end = 40 * GIB;
         assert_int_equal(thin_get_wanted(&f, &pace), 62 * GIB - GIB / 3);
+}
+
+static void a_guest_always_has_room_for_ten_minutes(void **state)
+{
+        ThinFill f = { .size = 60 * GIB, .limit = 1024 * GIB, .end = 40 * GIB, .rate = 20 * MIB };
+
+        (void) state;
+        for (; f.end < 500 * GIB; f.end += f.rate) {
+                assert_false(thin_is_urgent(&f, &pace));
+                f.size = thin_get_wanted(&f, &pace) ?: f.size;
+                assert_in_range(f.size, f.end + 600 * f.rate, f.end + f.end / 2 + 2 * GIB);
+        }
+        f.end = f.size - 100 * MIB;
+        assert_true(thin_is_urgent(&f, &pace));
+}
+
+/* plugins/common-lvm/reserve.c keeps metadata for that many. */
+static void the_fastest_guest_takes_at_most_64_segments(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = 4 * GIB };
+        unsigned n = 0;
+
+        (void) state;
+        for (; f.size < f.limit; f.end += 16 * MIB) {
+                uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                n += wanted > 0;
+                f.size = wanted ?: f.size;
+        }
+        assert_in_range(n, 1, 64);
+}
+
+static void a_full_size_disk_is_watched_only_near_its_end(void **state)
+{
+        ThinFill f = { .size = 8 * GIB, .limit = 8 * GIB, .end = 7 * GIB };
+
+        (void) state;
+        assert_false(thin_may_overflow(&f));
+        f.written = GIB - MIB;
+        assert_true(thin_may_overflow(&f));
 }
 
 static void no_rate_takes_more_than_half_the_data_and_two_steps(void **state)
@@ -143,6 +185,9 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_margin_follows_the_rate_and_the_delay),
+                cmocka_unit_test(a_guest_always_has_room_for_ten_minutes),
+                cmocka_unit_test(the_fastest_guest_takes_at_most_64_segments),
+                cmocka_unit_test(a_full_size_disk_is_watched_only_near_its_end),
                 cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
                 cmocka_unit_test(unflushed_writes_without_an_answer_count_as_data),
                 cmocka_unit_test(a_burst_causes_one_small_extension),

@@ -39,8 +39,8 @@ static void new_volumes_leave_the_reserve(void **state)
         static const char growing[] = THIN_TAG "," LVM_SIZE_TAG "1048576", full[] = THIN_TAG "," LVM_SIZE_TAG "1024";
 
         (void) state;
-        assert_int_equal(spare(10, growing, 1024 * KIB, 31 * KIB), 0);
-        assert_int_equal(spare(10, growing, 1024 * KIB, 30 * KIB), -ENOSPC);
+        assert_int_equal(spare(10, growing, 1024 * KIB, 81 * KIB), 0);
+        assert_int_equal(spare(10, growing, 1024 * KIB, 80 * KIB), -ENOSPC);
         assert_int_equal(spare(N_DISKS, growing, 1024 * KIB, 129 * KIB), 0);
         assert_int_equal(spare(N_DISKS, growing, 1024 * KIB, 128 * KIB), -ENOSPC);
         assert_int_equal(spare(10, full, 1024 * KIB, 0), 0);
