@@ -146,6 +146,14 @@ class Sanlock(LvmWords, LabCase):
     def test_5_lvmlockd_is_killed_and_adopts(self):
         self.kill_lockd_and_adopt(LOCKD)
 
+    def test_5_lvmlockd_is_killed_before_it_has_locked_a_volume(self):
+        volume = self.alloc(1, 108)
+        self.must(2, "pid=$(pidof lvmlockd); while kill -9 $pid; do sleep 0.5; done; rm -f /run/lvm/lvmlockd.adopt")  # it has no list then
+        self.must(2, f"set -e; /build/storaged-adopt-locks before; {LOCKD}; /build/storaged-adopt-locks after", timeout=120)
+        wait_until(lambda: self.on(2, f"pvesm activate {volume}", timeout=120)[0] == 0, "node 2 locks a volume", 60, 2)
+        self.must(2, f"pvesm deactivate {volume}")
+        self.free(1, volume)
+
     def test_6_the_volume_group_is_destroyed_and_the_global_lock_stays(self):
         self.on_lun(1, BOTH, f"pvesm lun create-vg {self.other} --vgname zwei --locking sanlock")
         self.refused(1, "pvesm lun destroy-vg ibm", "storage 'ibm'")
