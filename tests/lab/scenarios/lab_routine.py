@@ -5,6 +5,7 @@
 Node 3 runs two guests under HA: a witness on a raw disk, and QEMU on a thin one. The guard has each node's only watchdog.
 The tests run in the order of their names. After one has failed, all nodes are switched off and on, so that the next has its own result.
 LOCKING=dlm or LOCKING=sanlock runs them with that lock manager, which fails some (docs/decisions/0079-no-lock-manager.md).
+QDEVICE=1 runs them on a cluster of nodes 2 and 3, for which node 1 is only the quorum device.
 """
 import contextlib
 import os
@@ -30,8 +31,16 @@ OURS = " ".join(f"/share/debs/storaged{part}_*.deb" for part in ("", "-pvesm", "
 SLOW, RECOVERY = 900, 180
 RAW, THIN, SPARE = "vm-100-disk-0", "vm-101-disk-0.qcow2", "vm-102-disk-0"
 
-COROSYNC = ("totem {\nversion: 2\ncluster_name: lab\n}\nquorum {\nprovider: corosync_votequorum\n}\nnodelist {\n"
-            + "".join(f"node {{\nname: n{n}\nnodeid: {n}\nring0_addr: 10.77.1.{n}\n}}\n" for n in ALL) + "}\n")
+HAS_DEVICE = os.environ.get("QDEVICE") == "1"
+MEMBERS = ALL[1:] if HAS_DEVICE else ALL
+FIRST = MEMBERS[0]
+DEVICE = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.77.1.1\nalgorithm: ffsplit\ntls: off\n}\n}\n" if HAS_DEVICE else ""
+if HAS_DEVICE:
+    PACKAGES += " corosync-qdevice"
+    UNITS += " corosync-qdevice"
+
+COROSYNC = ("totem {\nversion: 2\ncluster_name: lab\n}\nquorum {\nprovider: corosync_votequorum\n" + DEVICE + "}\nnodelist {\n"
+            + "".join(f"node {{\nname: n{n}\nnodeid: {n}\nring0_addr: 10.77.1.{n}\n}}\n" for n in MEMBERS) + "}\n")
 GUESTS = {"raw": f"/share/bin/witness %n /dev/ibm/{RAW} {HOST} {PORT}\nStandardError=append:/share/raw-%H.errors",
           "thin": "/usr/bin/qemu-system-x86_64 -M pc -accel tcg,tb-size=16 -m 16 -nodefaults -display none -boot a -name thin"
                   f" -drive if=floppy,format=raw,readonly=on,file=/share/thin.img -drive if=virtio,format=qcow2,cache=none,file=/dev/ibm/{THIN}"
@@ -104,7 +113,7 @@ class Routine(HaWords, LabCase):
     def wait_well(self):
         """Both guests write on node 3, and each node could start another."""
         self.wait_guests()
-        for n in ALL:
+        for n in MEMBERS:
             self.until(n, f"pvesm activate ibm:{SPARE} && pvesm deactivate ibm:{SPARE}")
 
     def power_cycle(self):
@@ -117,7 +126,7 @@ class Routine(HaWords, LabCase):
         self.wait_well()
 
     def fences(self):
-        return self.must(1, "grep -o '\"fences\":[1-9][0-9]*' /etc/pve/priv/storaged/ha/nodes/*.json || true")
+        return self.must(FIRST, "grep -o '\"fences\":[1-9][0-9]*' /etc/pve/priv/storaged/ha/nodes/*.json || true")
 
     def take_errors(self):
         """The beginning of what each guest has reported since the last call."""
@@ -164,18 +173,20 @@ class Routine(HaWords, LabCase):
         return int(self.must(3, f"blockdev --getsize64 /dev/ibm/{THIN}")) >> 20
 
     def test_1_installation(self):
-        cluster.on_all(ALL, lambda n: self.must(n, SET_UP, stdin=COROSYNC.encode(), timeout=SLOW))
-        self.until(1, "pvesm doctor --all", SLOW)
-        self.until(1, f"pvesm add iscsi array --portal {net.PORTALS[0]} --portals {net.PORTALS[2]} --target {san.TARGET} --content none")
-        self.until(1, f"pvesm lun allow {san.wwid(1)} && pvesm lun scan")
-        self.until(1, f"pvesm vg add {san.wwid(1)} --vgname ibm --locking {LOCKING}")
-        self.until(1, "pvesm add lvm ibm --vgname ibm --shared 1 --thin 1 --thin-step 8")
+        if HAS_DEVICE:
+            self.must(1, f"{systemd.APT} install --no-install-recommends corosync-qnetd && systemctl enable --now corosync-qnetd", timeout=SLOW)
+        cluster.on_all(MEMBERS, lambda n: self.must(n, SET_UP, stdin=COROSYNC.encode(), timeout=SLOW))
+        self.until(FIRST, "pvesm doctor --all", SLOW)
+        self.until(FIRST, f"pvesm add iscsi array --portal {net.PORTALS[0]} --portals {net.PORTALS[2]} --target {san.TARGET} --content none")
+        self.until(FIRST, f"pvesm lun allow {san.wwid(1)} && pvesm lun scan")
+        self.until(FIRST, f"pvesm vg add {san.wwid(1)} --vgname ibm --locking {LOCKING}")
+        self.until(FIRST, "pvesm add lvm ibm --vgname ibm --shared 1 --thin 1 --thin-step 8")
         for vmid, words in (100, "4M --format raw"), (101, "8G"), (102, "4M --format raw"):
-            self.until(1, f"pvesm alloc ibm {vmid} '' {words}")
-        self.put("cluster.cfg", "fencing: auto\nwatchdog: /dev/watchdog1\n")
-        self.until(1, "ha-manager groupadd home --nodes n3:2,n2:1")
+            self.until(FIRST, f"pvesm alloc ibm {vmid} '' {words}")
+        self.must(FIRST, "cat > /etc/pve/cluster.cfg", stdin=b"fencing: auto\nwatchdog: /dev/watchdog1\n")
+        self.until(FIRST, "ha-manager groupadd home --nodes n3:2,n2:1")
         for name, volume in zip(GUESTS, (RAW, THIN), strict=True):
-            self.until(1, f"ha-manager add unit:{name}.service --group home --volumes ibm:{volume}")
+            self.until(FIRST, f"ha-manager add unit:{name}.service --group home --volumes ibm:{volume}")
         self.wait_well()
         self.refused(2, f"pvesm activate ibm:{RAW}", "n3")
         cluster.on_all(ALL, lambda n: self.must(n, "sync"))
@@ -218,7 +229,7 @@ class Routine(HaWords, LabCase):
             since, begun = float(self.must(2, "date +%s.%N")), time.monotonic()
             node.power_cut(self.lab, 3)
             raw, _ = self.wait_guests(2)
-            for n in 1, 2:
+            for n in MEMBERS[:-1]:
                 log = self.must(n, f"journalctl -o short-unix -S @{since:.0f} -u storaged -u raw -u thin")
                 for at, text in re.findall(r"^([\d.]+) .*?: (.*)", log, re.M):
                     self.tell("during", f"{float(at) - since:5.1f} s n{n} {text[:130]}")
