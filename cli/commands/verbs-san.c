@@ -49,14 +49,19 @@ static const Param lun_remove_params[] = {
 #define P_PATHS                  \
         { .name = "paths",       \
           .type = PARAM_INTEGER, \
-          .text = "Paths that each node must have; default: the highest number on any node." }
+          .text = "Paths that each node must have; default: 1 to extend a group, else the most on any node." }
 
 #define P_LOCKING                         \
         { .name = "locking",              \
           .complete = "sanlock dlm none", \
           .text = "Lock manager; we recommend 'none'. Default: the one that the nodes run, if any." }
 
-static const Param create_vg_params[] = { P_WWID, P_VGNAME(PARAM_REQUIRED), P_LOCKING, P_WIPE, P_PATHS, P_END };
+#define P_VG_NODES { .name = "nodes", .text = "The nodes that use the group, separated by commas. Default: all." }
+
+static const Param create_vg_params[] = { P_WWID, P_VGNAME(PARAM_REQUIRED), P_LOCKING, P_WIPE, P_PATHS, P_VG_NODES,
+                                          P_END };
+
+static const Param remove_vg_params[] = { P_VGNAME(POS), P_VG_NODES, P_END };
 
 static const Param extend_vg_params[] = { P_WWID, P_VGNAME(PARAM_REQUIRED), P_WIPE, P_PATHS, P_END };
 
@@ -72,6 +77,12 @@ static const Param accept_vg_params[] = {
         P_VGNAME(POS),
         { .name = "wwid",
           .text = "Its LUNs or devices, separated by commas, if this node sees several groups or copies." },
+        P_END
+};
+
+static const Param protect_vg_params[] = {
+        P_VGNAME(POS),
+        { .name = "off", .type = PARAM_BOOLEAN, .text = "Clear the flags, before you use the group without storaged." },
         P_END
 };
 
@@ -167,7 +178,7 @@ const Verb san_verbs[] = {
           .show = show_ports,
           .empty = "The node has no FC ports or iSCSI sessions." },
         { .name = "vg add",
-          .text = "Create a volume group on an empty LUN. All nodes must see the same LUN.",
+          .text = "Create a volume group on an empty LUN. All its nodes must see the same LUN.",
           .params = create_vg_params,
           .flags = VERB_EXACT,
           .method = "POST",
@@ -189,7 +200,7 @@ const Verb san_verbs[] = {
           .run = run_task },
         { .name = "vg remove",
           .text = "Remove a volume group without volumes.",
-          .params = vg_only_params,
+          .params = remove_vg_params,
           .flags = VERB_EXACT,
           .method = "DELETE",
           .path = "/cluster/vgs/{vgname}",
@@ -226,6 +237,14 @@ const Verb san_verbs[] = {
           .params = accept_vg_params,
           .method = "POST",
           .path = "/cluster/vgs/{vgname}/accept",
+          .run = run_task },
+        { .name = "vg protect",
+          .text = "Keep LVM from activating the disks of guests. They get its activation-skip flag, so that "
+                  "`vgchange -ay` leaves them alone.",
+          .params = protect_vg_params,
+          .flags = VERB_EXACT,
+          .method = "POST",
+          .path = "/cluster/vgs/{vgname}/protect",
           .run = run_task },
         { .name = "vg guard",
           .text = "Limit LVM on this node to its own disks. It then neither scans nor activates the volume groups of "

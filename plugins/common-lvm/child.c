@@ -20,6 +20,23 @@ void child_end(void)
         _exit(EXIT_SUCCESS);
 }
 
+static void on_alarm(int number)
+{
+        (void) number;
+        child_end();
+}
+
+void child_end_after(unsigned seconds)
+{
+        sigset_t set;
+
+        (void) sigaction(SIGALRM, &(struct sigaction) { .sa_handler = on_alarm }, NULL);
+        (void) sigemptyset(&set);
+        (void) sigaddset(&set, SIGALRM);
+        (void) sigprocmask(SIG_UNBLOCK, &set, NULL); /* LVM blocks all signals around its locks */
+        (void) alarm(seconds);
+}
+
 /* A command that has died halfway leaves what a dead worker leaves, and the daemon cleans up only after the latter. */
 static void wait_or_die(pid_t child)
 {

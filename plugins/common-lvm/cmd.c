@@ -9,13 +9,8 @@
  * would only take a shared lock (lockd_vg_disable, lockd_vg_default_sh in LVM's toolcontext.h). Then two nodes could
  * write at the same time and destroy the group. A new handle takes 2 ms.
  *
- * All commands use the same settings: only the devices of the VG (regardless of the devices that the host's own LVM may
- * use), no hints, no device list from udev, no monitoring, no metadata backups on this node. We pass them with
- * --config, so that the host's lvm.conf still applies to everything else. We don't use `--devices`, because then the
- * library crashes at the next command (2.03.16). By default LVM checks every name below /dev before each command; if
- * all devices of the VG are device-mapper maps, we limit that to those.
- *
- * A command that changes a group runs in a child process, so that it can be stopped: see stop_if_partial().
+ * A command that changes a group runs in a child process, so that it can be stopped before it writes: see
+ * stop_if_partial() and limit_lock_wait().
  *
  * LVM has only one exit status for all errors, so a table maps its messages to errno values.
  */
@@ -36,16 +31,16 @@
 #include "base/str.h"
 #include "common-lvm/child.h"
 #include "common-lvm/disk.h"
-#include "common-lvm/lockd.h"
 #include "common-lvm/lockspace.h"
 #include "common-lvm/sanlock.h"
+#include "common-lvm/settings.h"
 #include "common-lvm/vg.h"
 #include "common-lvm/writer.h"
 
 #define SAID_MAX 512
 #define LINE_CUT_AT 4090
 #define TAGS_KEY "\"lv_tags\":\""
-#define MAPPER "/dev/mapper/"
+#define LOCK_WAIT_S 1
 #define START_TRIES 40
 #define START_PAUSE_MSEC 500
 #define RESTART_WAIT_S 55 /* the daemon waits 70 s for the activation of a volume */
@@ -57,6 +52,8 @@ typedef struct Answer {
         bool is_cut;
         const char *changed_group; /* the group whose metadata the command writes; or NULL */
         bool was_stopped;          /* before it wrote anything, because LVM missed a device of that group */
+        bool has_mark;             /* other nodes wait for the command */
+        char awaited_lock[256];    /* the lock file that it is waiting for, or was when it was stopped; or "" */
         bool has_started;          /* LVM could be initialized */
         int status;                /* LVM's exit status */
 } Answer;
@@ -98,6 +95,25 @@ static void stop_if_partial(Answer *a, const char *message)
         child_end();
 }
 
+/*
+ * Ends the child process if it waits too long for one of LVM's lock files, whose holder may be waiting for udev or for
+ * a user. LVM logs "_do_flock FILE MODE" before it waits, and more before it reads the group. So a command that is
+ * ended here has written nothing.
+ */
+static void limit_lock_wait(Answer *a, const char *message)
+{
+        const char *file = str_skip(message, "_do_flock ");
+
+        if (a->awaited_lock[0]) {
+                child_end_after(0);
+                a->awaited_lock[0] = '\0';
+        }
+        if (!file)
+                return;
+        (void) snprintf(a->awaited_lock, sizeof(a->awaited_lock), "%.*s", (int) strcspn(file, " "), file);
+        child_end_after(LOCK_WAIT_S);
+}
+
 static void on_line(int level, const char *file, int line, int dm_errno, const char *message)
 {
         Answer *a = current;
@@ -112,6 +128,8 @@ static void on_line(int level, const char *file, int line, int dm_errno, const c
                         a->is_cut = true;
                 return;
         }
+        if (a->has_mark)
+                limit_lock_wait(a, message);
         stop_if_partial(a, message);
         if (level > LVM2_LOG_ERROR)
                 return;
@@ -175,7 +193,7 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n)
                 if (!f)
                         return -ENOMEM;
                 for (size_t i = 0; i < n; i++) {
-                        is_mapped = is_mapped && strncmp(devices[i], MAPPER, strlen(MAPPER)) == 0;
+                        is_mapped = is_mapped && str_skip(devices[i], LVM_MAPPER);
                         (void) fputs("\"a|^", f);
                         for (const char *s = devices[i]; *s;
                              s++) /* special characters of a pattern match any character */
@@ -196,8 +214,7 @@ int lvm_cmd_limit(LvmCmd *c, const char *const *devices, size_t n)
         return 0;
 }
 
-/* A change leaves LVM's copy of the metadata, for vgcfgrestore. An archive would get a file for each extension. */
-static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list ap, char **ret)
+static int make_line(const LvmCmd *c, const char *command, enum lvm_access kind, char **ret)
 {
         AUTO(freep) char *line = NULL;
         size_t size = 0;
@@ -205,28 +222,11 @@ static int make_line(const LvmCmd *c, bool is_change, const char *fmt, va_list a
 
         if (!f)
                 return -ENOMEM;
-        (void) vfprintf(f, fmt, ap);
+        (void) fputs(command, f);
         if (c->skips_locks)
                 (void) fputs(" --nolocking", f);
-        if (c->is_hosts) {
-                if (fclose(f) != 0)
-                        return -ENOMEM;
-                *ret = TAKE(line);
-                return 0;
-        }
-        (void) fprintf(f, " --config 'devices { hints=\"none\" obtain_device_list_from_udev=0 "
-                          "preferred_names=[\"^/dev/mapper/\"] scan_lvs=0 use_devicesfile=0");
-        if (c->filter)
-                (void) fprintf(f, " filter=[%s]", c->filter);
-        if (c->is_mapped)
-                (void) fputs(" scan=[\"" MAPPER "\"]", f);
-        (void) fprintf(f,
-                       " } backup { %sarchive=0 } report { time_format=\"%%s\" list_item_separator=\",\" } "
-                       "activation { monitoring=0 } global { use_lvmlockd=%d }",
-                       is_change ? "" : "backup=0 ", !c->is_unlocked && access(LOCKD_SOCKET, F_OK) == 0);
-        if (c->host_id)
-                (void) fprintf(f, " local { host_id=%u }", c->host_id);
-        (void) fputc('\'', f);
+        if (!c->is_hosts)
+                settings_write(f, c, command, kind);
         if (fclose(f) != 0)
                 return -ENOMEM;
         *ret = TAKE(line);
@@ -268,9 +268,9 @@ static int refuse_partial(const LvmCmd *c, const char *action, struct storaged_e
                          "list`), or if it is back, run `vgextend --restoremissing`");
 }
 
-int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err)
+int lvm_cmd_check_change(const LvmCmd *c, const char *action, struct storaged_error *err)
 {
-        return c->lacks_device ? refuse_partial(c, action, err) : 0;
+        return c->lacks_device ? refuse_partial(c, action, err) : vg_writer_check(c, action, err);
 }
 
 int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err)
@@ -280,27 +280,56 @@ int lvm_cmd_check_lock(const LvmCmd *c, struct storaged_error *err)
         return c->asks_for_lock && !c->uses_dlm && !c->uses_sanlock ? host->lock(host->handle, true, err) : 0;
 }
 
-static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt, va_list ap)
+static int run_change(const LvmCmd *c, const char *action, const char *line, Answer *a, struct storaged_error *err)
 {
         AUTO(vg_writer_deinit) VgWriter writer = VG_WRITER_INIT;
-        AUTO(freep) char *line = NULL;
-        int r = make_line(c, !a->report && !keeps_metadata(fmt), fmt, ap, &line);
-        bool is_change;
+        int r = lvm_cmd_check_change(c, action, err);
 
-        if (r < 0)
-                return error_set(err, r, "out of memory");
-        is_change = !a->report && !keeps_metadata(line);
-        if (is_change)
-                r = lvm_cmd_check_whole(c, action, err) ?: lvm_cmd_check_lock(c, err) ?: vg_writer_begin(&writer, c, action, err);
+        if (r == 0)
+                r = lvm_cmd_check_lock(c, err);
+        if (r == 0)
+                r = vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
-        a->changed_group = is_change ? c->group : NULL;
-        if (a->changed_group)
-                r = child_run(run_line, line, a, sizeof(*a));
-        else
+        *a = (Answer) { .changed_group = c->group, .has_mark = writer.mark != NULL };
+        r = child_run(run_line, line, a, sizeof(*a));
+        return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r)) : 0;
+}
+
+static int run_command(const LvmCmd *c, const char *action, const char *command, Answer *a, struct storaged_error *err)
+{
+        enum lvm_access kind = LVM_READS;
+        AUTO(freep) char *line = NULL;
+
+        if (!a->report && !keeps_metadata(command))
+                kind = vg_writer_is_needed(c) ? LVM_WRITES_MARKED : LVM_WRITES;
+        if (make_line(c, command, kind, &line) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (kind == LVM_READS || !c->group) {
                 run_line(line, a);
+                return 0;
+        }
+        for (;;) {
+                int r = run_change(c, action, line, a, err);
+
+                if (r < 0 || !a->awaited_lock[0])
+                        return r;
+                vg_writer_await_lock(a->awaited_lock);
+        }
+}
+
+static int run(const LvmCmd *c, const char *action, Answer *a, struct storaged_error *err, const char *fmt, va_list ap)
+{
+        AUTO(freep) char *command = NULL;
+        char *formatted;
+        int r;
+
+        if (vasprintf(&formatted, fmt, ap) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        command = formatted;
+        r = run_command(c, action, command, a, err);
         if (r < 0)
-                return error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r));
+                return r;
         if (a->was_stopped)
                 return refuse_partial(c, action, err);
         if (!a->has_started)

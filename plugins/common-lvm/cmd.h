@@ -10,6 +10,8 @@
 
 #include "common-lvm/pin.h"
 
+#define LVM_MAPPER "/dev/mapper/"
+
 /* Settings for all commands on one volume group. LVM's own state is discarded after each command (see cmd.c). */
 typedef struct LvmCmd {
         char *filter;       /* for `devices/filter`, quoted and separated by commas; NULL: the host's configuration */
@@ -23,6 +25,7 @@ typedef struct LvmCmd {
         bool skips_locks;   /* for reports only: take no lock, not even the local ones */
         bool asks_for_lock; /* the call may lack the storage's lock, which each change of the metadata needs */
         bool takes_partial; /* a report counts even if LVM has failed on some objects */
+        bool is_removing;   /* the changes are steps of a removal, so LVM archives the metadata */
         bool lacks_device;  /* in the last report on the group */
         bool is_protected;  /* the last result of lvm_cmd_find_protected() was a LUN */
         VgPin pin;          /* which group its name stands for */
@@ -49,8 +52,8 @@ int lvm_cmd(LvmCmd *c, const char *action, struct storaged_error *err, const cha
 /* The same for a report; free *ret with json_object_put(). */
 int lvm_cmd_report(LvmCmd *c, const char *action, json_object **ret, struct storaged_error *err, const char *fmt, ...)
         __attribute__((format(printf, 5, 6)));
-/* The check of lvm_cmd() for missing devices, for callers that change something else first. */
-int lvm_cmd_check_whole(const LvmCmd *c, const char *action, struct storaged_error *err);
+/* The checks of lvm_cmd() for missing devices and a majority, for callers that change something else first. */
+int lvm_cmd_check_change(const LvmCmd *c, const char *action, struct storaged_error *err);
 /* Asks the LUNs of the group. The first that is write-protected, borrowed; or NULL. */
 const char *lvm_cmd_find_protected(LvmCmd *c);
 /*

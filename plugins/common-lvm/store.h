@@ -48,6 +48,7 @@ struct Lvm {
         uint64_t saferemove_bps;  /* 0: no limit */
         uint64_t saferemove_step; /* bytes */
         uint64_t guarded_report;  /* state.number when the devices file was last completed */
+        uint64_t hinted_bytes;    /* the size of the VG when the hints of the host's LVM were last dropped */
         LvmCmd cmd;
         Vg state; /* the VG when it was last read */
 };
@@ -86,6 +87,8 @@ int lvm_lock(Lvm *l, STORAGED_ERR);
 void lvm_unlock(Lvm *l);
 /* Whether the LV may belong to this storage: thick, or thin in its pool. All others are ignored. */
 bool lvm_is_ours(const Lvm *l, const VgLv *lv);
+/* Whether the LV is a volume or one of its layers, and not one that was named by hand. */
+bool lvm_is_for_guests(const Lvm *l, const VgLv *lv);
 /* Finds the LV of a volume, or -ENOENT. */
 int lvm_find(Lvm *l, const char *name, const VgLv **ret, STORAGED_ERR);
 /* The name of the volume's LV, which is another between the two renames of a snapshot or a merge. */
@@ -110,6 +113,8 @@ uint64_t lvm_qcow2_image_bytes(uint64_t bytes);
 /* The same with room for dirty bitmaps, which the LVs of 0.3.0 and of Proxmox VE lack. */
 uint64_t lvm_qcow2_bytes(uint64_t bytes);
 int lvm_remove(Lvm *l, const char *name, STORAGED_ERR);
+/* Renames an LV, and waits until its device has the new path. `action` is for the error message. */
+int lvm_rename_lv(Lvm *l, const char *action, const char *from, const char *to, STORAGED_ERR);
 /* Renames the volume and changes the tag of its guest. Adds the new tag first, so that there always is one. */
 int lvm_move(Lvm *l, STORAGED_VOL, uint32_t vmid, const char *to, STORAGED_ERR);
 

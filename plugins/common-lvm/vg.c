@@ -85,6 +85,7 @@ static int read_lvs(Vg *v, json_object *rows)
                         .bytes = number(row, "lv_size"),
                         .ctime = (int64_t) number(row, "lv_time"),
                         .is_autoactivated = is_set(row, "lv_autoactivation"),
+                        .is_skipped = is_set(row, "lv_skip_activation"),
                 };
         }
         qsort(v->lvs, v->n_lvs, sizeof(*v->lvs), by_name);
@@ -123,6 +124,7 @@ static int read_report(Vg *v, json_object *report)
         v->uuid = text(row, "vg_uuid");
         v->lock_type = text(row, "vg_lock_type");
         v->lock_args = text(row, "vg_lock_args");
+        v->system_id = text(row, "vg_systemid");
         v->bytes = number(row, "vg_size");
         v->free = number(row, "vg_free");
         v->extent = number(row, "vg_extent_size");
@@ -212,10 +214,10 @@ static int ask(LvmCmd *c, const char *name, const char *options, json_object **r
         return lvm_cmd_report(
                 c, "read its volume group", ret, err,
                 "fullreport %s %s --reportformat json --units b --nosuffix --configreport vg -o "
-                "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,"
+                "vg_uuid,vg_seqno,vg_size,vg_free,vg_extent_size,vg_lock_type,vg_lock_args,vg_systemid,"
                 "vg_missing_pv_count,vg_exported,vg_autoactivation,vg_mda_size,vg_mda_free --configreport pv -o "
                 "pv_name,pv_uuid,pv_missing,pv_mda_used_count,pe_start --configreport lv -o "
-                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_autoactivation,lv_tags "
+                "lv_name,lv_uuid,lv_size,lv_time,lv_layout,pool_lv,origin,lv_autoactivation,lv_skip_activation,lv_tags "
                 "--configreport pvseg -o pvseg_start -S pvseg_start<0 --configreport seg -o seg_start -S "
                 "seg_start<0",
                 name, options);

@@ -33,6 +33,7 @@ typedef struct VgLv {
         uint64_t bytes;
         int64_t ctime;
         bool is_autoactivated; /* if its group is */
+        bool is_skipped;       /* LVM activates it only with -K */
         bool is_loaded;        /* this process has loaded its table since the report */
 } VgLv;
 
@@ -41,6 +42,7 @@ typedef struct Vg {
         const char *uuid;
         const char *lock_type; /* "dlm", "sanlock", "" */
         const char *lock_args; /* dlm: "1.0.0:CLUSTER" */
+        const char *system_id; /* of the only host that may use it; or "" */
         uint64_t bytes, free, extent, seqno;
         uint64_t mda_size, mda_free;
         uint64_t n_missing;

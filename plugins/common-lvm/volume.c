@@ -5,19 +5,27 @@
  * and the next activation of the storage removes those of dead processes of this node (unfinished.c).
  */
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
+#include "common-lvm/fstab.h"
 #include "common-lvm/reserve.h"
+#include "common-lvm/signatures.h"
 #include "common-lvm/spread.h"
 #include "common-lvm/store.h"
 #include "common-lvm/unfinished.h"
+#include "common-lvm/writer.h"
 
 #define BITMAP_BYTE_COVERS (512u << 10)
 #define BITMAPS_ROOM 64 /* those of a month, twice: QEMU stores them all anew before it frees the old ones */
 #define QCOW2_CLUSTER (128u << 10)
+#define UDEV_WAIT_MSEC 180000 /* udev's own limit for one event */
+#define UDEV_POLL_MSEC 5
 #define MIB (1u << 20)
 
 int lvm_fault(Lvm *l, const char *point, struct storaged_error *err)
@@ -142,6 +150,18 @@ static int give_row(Lvm *l, const VgLv *lv, const struct storaged_volname *vol, 
  * until it is repaired. Meanwhile NAME must not be reused, or a new volume would get the old one's snapshots.
  */
 #define BETWEEN_PREFIX "new-"
+
+bool lvm_is_for_guests(const Lvm *l, const VgLv *lv)
+{
+        static const char *const prefixes[] = { "snap_", "del-", BETWEEN_PREFIX, LVM_REPLACED_PREFIX };
+        struct storaged_volname vol = { .size = sizeof(vol) };
+        const char *name = lv->name;
+
+        for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+                if (str_skip(lv->name, prefixes[i]))
+                        name = lv->name + strlen(prefixes[i]);
+        return l->host->parse_volname(l->host->handle, name, &vol, NULL) == 0 && lvm_is_ours(l, lv);
+}
 
 /* Such a volume still exists for its guest, and a drain must not overlook it. */
 static const char *get_listed_name(const Lvm *l, const VgLv *lv)
@@ -308,13 +328,50 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
         return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
 }
 
+/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (core/san/vg-protect.c). */
+static bool wants_skip_flag(const Lvm *l, const char *name)
+{
+        AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
+        AUTO(freep) char *record = NULL;
+
+        if (!vg_writer_is_needed(&l->cmd) ||
+            str_printf(&record, "%s" VG_ACTIVATION_SKIP "/%s", l->host->root, l->storage) < 0 ||
+            access(record, F_OK) < 0)
+                return false;
+        return fstab_list_sources(l->host->root, &sources) == 0 && !fstab_names_lv(&sources, l->vg, name);
+}
+
+static int activate_and_wipe(Lvm *l, const char *name, struct storaged_error *err)
+{
+        char path[PATH_MAX];
+        int r = lvm_device_path(l, name, path, sizeof(path), err);
+
+        if (r == 0)
+                r = lvm_cmd(&l->cmd, "activate a new volume", err, "lvchange -y -ay -K %s/%s", l->vg, name);
+        if (r < 0)
+                return r;
+        r = signatures_wipe(path);
+        return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", l->storage, "wipe a new volume", strerror(-r)) : 0;
+}
+
+/* Under a mark, lvcreate only commits. Its activation would wait for udev, and its zeroing for the array. */
 static int create_at(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *options, const char *where,
                      struct storaged_error *err)
 {
-        return lvm_cmd(&l->cmd, "create a volume", err,
-                       "lvcreate -y %s -Wy -Zy -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
-                       vg_is_shared(&l->state) ? "-aey" : "-ay", name, (unsigned long long) bytes, vmid, options, l->vg,
-                       where);
+        const bool is_marked = vg_writer_is_needed(&l->cmd);
+        const bool is_skipped = strstr(options, THIN_TAG) || wants_skip_flag(l, name);
+        const char *at_once = vg_is_shared(&l->state) ? "-aey -Wy -Zy" : "-ay -Wy -Zy";
+        int r = lvm_cmd(&l->cmd, "create a volume", err,
+                        "lvcreate -y %s %s -n %s -L %llub --addtag pve-vm-%u --setautoactivation n %s %s %s",
+                        is_marked ? "-an -Wn -Zn" : at_once, is_skipped ? "--setactivationskip y -K" : "", name,
+                        (unsigned long long) bytes, vmid, options, l->vg, where);
+
+        if (r < 0 || !is_marked)
+                return r;
+        r = activate_and_wipe(l, name, err);
+        if (r < 0)
+                (void) lvm_remove(l, name, NULL); /* report the first error */
+        return r;
 }
 
 int lvm_create(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct storaged_error *err, const char *fmt,
@@ -362,15 +419,52 @@ int lvm_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, struct sto
 
 /* --- removing */
 
+/* Whether a change of the LV makes an event for which LVM will not wait, because it runs under a mark. */
+static bool needs_own_udev_wait(const Lvm *l, const char *name, DmDevice *ret)
+{
+        return vg_writer_is_needed(&l->cmd) && dm_lookup(l->vg, name, ret, NULL) == 0 && ret->exists;
+}
+
 int lvm_remove(Lvm *l, const char *name, struct storaged_error *err)
 {
-        int r = lvm_cmd(&l->cmd, "remove a volume", err, "lvremove -y -f %s/%s", l->vg, name);
+        const char *action = "remove a volume";
+        DmDevice d;
+        int r = lvm_cmd_check_change(&l->cmd, action, err);
 
+        if (r == 0 && needs_own_udev_wait(l, name, &d))
+                r = lvm_cmd(&l->cmd, action, err, "lvchange -y -an %s/%s", l->vg, name);
+        if (r == 0)
+                r = lvm_cmd(&l->cmd, action, err, "lvremove -y -f %s/%s", l->vg, name);
         vg_forget(&l->state);
         return r;
 }
 
 /* --- renaming */
+
+static bool is_linked(const Lvm *l, const char *name, const DmDevice *d)
+{
+        char path[PATH_MAX];
+        struct stat st;
+
+        return lvm_device_path(l, name, path, sizeof(path), NULL) == 0 && stat(path, &st) == 0 &&
+               st.st_rdev == makedev(d->major, d->minor);
+}
+
+int lvm_rename_lv(Lvm *l, const char *action, const char *from, const char *to, struct storaged_error *err)
+{
+        DmDevice d;
+        int r = lvm_cmd(&l->cmd, action, err, "lvrename %s %s %s", l->vg, from, to);
+
+        if (r < 0 || !needs_own_udev_wait(l, to, &d))
+                return r;
+        for (int waited = 0; waited < UDEV_WAIT_MSEC; waited += UDEV_POLL_MSEC) {
+                if (is_linked(l, to, &d))
+                        return 0;
+                (void) poll(NULL, 0, UDEV_POLL_MSEC);
+        }
+        return error_set(err, -ETIMEDOUT, "udev has not created /dev/%s/%s on node %s: check systemd-udevd", l->vg, to,
+                         l->host->node);
+}
 
 int lvm_move(Lvm *l, STORAGED_VOL, uint32_t vmid, const char *to, struct storaged_error *err)
 {
@@ -380,7 +474,7 @@ int lvm_move(Lvm *l, STORAGED_VOL, uint32_t vmid, const char *to, struct storage
                 r = lvm_cmd(&l->cmd, "tag a volume", err, "lvchange -y --addtag pve-vm-%u %s/%s", vmid, l->vg,
                             vol->name);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "rename a volume", err, "lvrename %s %s %s", l->vg, vol->name, to);
+                r = lvm_rename_lv(l, "rename a volume", vol->name, to, err);
         vg_forget(&l->state);
         if (r == 0)
                 r = lvm_fault(l, "rename.renamed", err);

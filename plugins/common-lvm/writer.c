@@ -7,6 +7,9 @@
  * A node creates its mark, and goes on only if it then sees no other. The cluster orders all changes of the directory,
  * so of two nodes at least one sees the other. On the node, a flock() stands for the mark. The kernel holds that until
  * the process's last write has ended, even if it was killed. core/san/vg-writers.c removes marks that are left over.
+ *
+ * Both sides of a split may have a writable directory. So the daemon must also confirm, after the mark was created,
+ * that the other side can't write (core/san/vg-majority.c).
  */
 #include "common-lvm/writer.h"
 
@@ -25,6 +28,7 @@
 #include "common/mda.h"
 
 #define WAIT_USEC (10 * USEC_PER_SEC)
+#define MAJORITY_WAIT_USEC (2 * USEC_PER_SEC) /* the daemon reads Corosync's votes once a second */
 #define PAUSE_MSEC 50
 #define CPUID_HYPERVISOR (1u << 31)
 
@@ -80,6 +84,9 @@ static bool is_physical_machine(void)
 /*
  * A virtual machine's watchdog is paused with it, and softdog hangs with the processor that has its timer. The other
  * nodes count on a reset only if the mark is empty.
+ *
+ * The mark always takes two changes. At the start of a split, Corosync may deliver one message before it reports the
+ * new members, but not a second one.
  */
 static int create_mark(const char *mark)
 {
@@ -90,7 +97,7 @@ static int create_mark(const char *mark)
         if (fd < 0)
                 return -errno;
         if (!*machine && !*watchdog)
-                return 0;
+                return futimens(fd, NULL) == 0 ? 0 : -errno;
         return dprintf(fd, "%s%s", machine, watchdog) > 0 && fsync(fd) == 0 ? 0 : -errno;
 }
 
@@ -108,12 +115,9 @@ static int try_mark(const LvmCmd *c, const char *mark, char ret_node[static NAME
         return r;
 }
 
-/* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
-static void await_local_lock(const char *vg)
+void vg_writer_await_lock(const char *path)
 {
-        AUTO(freep) char *path = NULL;
-        AUTO(closep)
-        int fd = str_printf(&path, "/run/lock/lvm/V_%s", vg) < 0 ? -EBADF : open(path, O_RDONLY | O_CLOEXEC);
+        AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
         if (fd >= 0)
                 (void) flock(fd, LOCK_EX);
@@ -121,8 +125,11 @@ static void await_local_lock(const char *vg)
 
 void vg_writer_await(const VgRecord *record, const char *vg)
 {
-        if (!record->has_locks)
-                await_local_lock(vg);
+        AUTO(freep) char *lock = NULL;
+
+        /* `lvdisplay | less` keeps LVM's lock on this node, and so does a command that waits at a prompt. */
+        if (!record->has_locks && str_printf(&lock, "/run/lock/lvm/V_%s", vg) >= 0)
+                vg_writer_await_lock(lock);
         for (size_t i = 0; i < record->n_pvs; i++) {
                 char lun[WWID_SIZE];
                 MdaState ignored;
@@ -159,14 +166,40 @@ static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1]
         }
 }
 
+bool vg_writer_is_needed(const LvmCmd *c)
+{
+        return c->group && !c->uses_dlm && !c->uses_sanlock && pin_is_shared_without_locks(&c->pin, c->group);
+}
+
+int vg_writer_check(const LvmCmd *c, const char *action, struct storaged_error *err)
+{
+        const struct storaged_host *host = c->pin.host;
+        const uint64_t end = now_usec() + MAJORITY_WAIT_USEC;
+
+        if (!vg_writer_is_needed(c) || host->size <= offsetof(struct storaged_host, may_change_group))
+                return 0;
+        for (;;) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = host->may_change_group(host->handle, c->group, &why);
+
+                if (r == 0)
+                        return 0;
+                if (r != -EROFS || now_usec() >= end)
+                        return error_set(err, r, "%s: cannot %s: %s", c->what, action, why.text);
+                (void) poll(NULL, 0, 4 * PAUSE_MSEC);
+        }
+}
+
 int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct storaged_error *err)
 {
         char node[NAME_MAX + 1] = "", path[PATH_MAX];
         int r;
 
-        if (!c->group || c->uses_dlm || c->uses_sanlock || !pin_is_shared_without_locks(&c->pin, c->group))
+        if (!vg_writer_is_needed(c))
                 return 0;
         r = take(w, c, node);
+        if (r == 0)
+                return vg_writer_check(c, action, err);
         (void) snprintf(path, sizeof(path), VG_WRITERS_CLUSTER "/%s@%s", c->group, node);
         if (r == -EBUSY)
                 return error_set(err, r,
@@ -179,10 +212,8 @@ int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct sto
                                  "check its LUNs with `pvesm lun list`",
                                  c->what, action, c->group);
         /* Callers would take -ENOENT or -EEXIST for an answer about their volume. */
-        return r < 0 ? error_set(err, -EROFS,
-                                 "%s: cannot %s: can't announce the change in /etc/pve: %s; check the quorum", c->what,
-                                 action, strerror(-r))
-                     : 0;
+        return error_set(err, -EROFS, "%s: cannot %s: can't announce the change in /etc/pve: %s; check the quorum",
+                         c->what, action, strerror(-r));
 }
 
 void vg_writer_deinit(VgWriter *w)

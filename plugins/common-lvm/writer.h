@@ -12,6 +12,12 @@ typedef struct VgWriter {
 
 /* Hangs for as long as a command of LVM would. It needs no report, and leaves errors to the change that follows. */
 void vg_writer_await(const VgRecord *record, const char *vg);
+/* Waits until nobody holds that lock file of LVM. */
+void vg_writer_await_lock(const char *path);
+/* Whether changes of the group need a mark. */
+bool vg_writer_is_needed(const LvmCmd *c);
+/* -EROFS: the cluster may be split, and the other side would not see a mark. */
+int vg_writer_check(const LvmCmd *c, const char *action, struct storaged_error *err);
 /* Before a command that changes the group. Does nothing for other groups. -EBUSY: another node may be writing. */
 int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct storaged_error *err);
 /* After the command. */

@@ -9,7 +9,6 @@
  */
 #include "lvm/actions.h"
 
-#include <blkid/blkid.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -22,6 +21,7 @@
 #include "common-lvm/group.h"
 #include "common-lvm/lockd.h"
 #include "common-lvm/search.h"
+#include "common-lvm/signatures.h"
 #include "common-lvm/writer.h"
 #include "lvm/discard.h"
 #include "lvm/fencing/fencing.h"
@@ -36,6 +36,7 @@
 #include "lvm/locks/locks.h"
 #include "lvm/reach.h"
 #include "lvm/room.h"
+#include "lvm/skip.h"
 #include "lvm/thin.h"
 #include "wire/json-rows.h"
 
@@ -81,16 +82,6 @@ static int device_arg(const Act *a, const char **ret)
 
 /* --- what is on a device */
 
-DEFINE_CLEANUP(blkid_probe, blkid_free_probe)
-
-static void probe_setup(blkid_probe p)
-{
-        (void) blkid_probe_enable_superblocks(p, 1);
-        (void) blkid_probe_set_superblocks_flags(p, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_MAGIC | BLKID_SUBLKS_BADCSUM);
-        (void) blkid_probe_enable_partitions(p, 1);
-        (void) blkid_probe_set_partitions_flags(p, BLKID_PARTS_MAGIC);
-}
-
 /*
  * Wipes the signature that the caller named, and refuses all others. O_EXCL fails if the device is mounted or part of
  * another device. Opens it read-only unless something is to be wiped: after a writer closes a device, udev scans it
@@ -105,10 +96,9 @@ static int make_empty(const Act *a, const char *device, const char *wipe)
                 return error_set_param(a->err, -errno, "device",
                                        "node %s: %s is in use (%s); `pvesm lun show` lists by whom", a->host->node,
                                        device, strerror(errno));
-        p = blkid_new_probe();
-        if (!p || blkid_probe_set_device(p, fd, 0, 0) < 0)
+        p = signatures_new_probe(fd, 0, 0);
+        if (!p)
                 return error_set(a->err, -EIO, "node %s: cannot check the content of %s", a->host->node, device);
-        probe_setup(p);
         for (unsigned i = 0; i < WIPES_MAX; i++) {
                 const char *type = NULL;
                 int r = blkid_do_probe(p);
@@ -219,7 +209,7 @@ static int vg_extend(Act *a)
         if (r == 0)
                 r = limit_to_record(a, device);
         if (r == 0)
-                r = lvm_cmd_check_whole(&a->cmd, "extend the volume group", a->err);
+                r = lvm_cmd_check_change(&a->cmd, "extend the volume group", a->err);
         if (r == 0)
                 r = make_empty(a, device, arg(a, "wipe-signature"));
         if (r == 0)
@@ -495,6 +485,56 @@ static int follow_group(Act *a)
         return r;
 }
 
+/* Reads the group without a storage, which may be disabled or removed, and begins the answer as an array. */
+static int open_group(Act *a, Lvm *ret)
+{
+        *ret = (Lvm) { .host = a->host,
+                       .vg = strdup(a->vg),
+                       .cmd = { .what = a->vg, .group = a->vg, .pin.host = a->host } };
+        a->answer = json_object_new_array();
+        if (!ret->vg || !a->answer)
+                return error_set(a->err, -ENOMEM, "out of memory");
+        return vg_refresh(&ret->state, &ret->cmd, a->vg, a->err);
+}
+
+static int list_unskipped(Act *a)
+{
+        AUTO(lvm_stop_common) Lvm l = { 0 };
+        int r = open_group(a, &l);
+
+        return r < 0 ? r : skip_list_lacking(&l, a->answer, a->err);
+}
+
+static int list_host_volumes(Act *a)
+{
+        AUTO(lvm_stop_common) Lvm l = { 0 };
+        int r = open_group(a, &l);
+
+        return r < 0 ? r : skip_list_host_volumes(&l, a->answer, a->err);
+}
+
+static int set_skip_flags(Act *a)
+{
+        AUTO(lvm_stop_common) Lvm l = { 0 };
+        int r = open_group(a, &l);
+
+        return r < 0 ? r : skip_change(&l, true, arg(a, "except") ?: "", a->answer, a->err);
+}
+
+static int clear_skip_flags(Act *a)
+{
+        AUTO(lvm_stop_common) Lvm l = { 0 };
+        int r = open_group(a, &l);
+
+        return r < 0 ? r : skip_change(&l, false, "", a->answer, a->err);
+}
+
+static int drop_hints(Act *a)
+{
+        host_lvm_forget_hints(a->host);
+        return 0;
+}
+
 static int await_luns(Act *a)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
@@ -686,6 +726,15 @@ static const struct storaged_property p_volumes[] = { { .name = "volumes",
                                                         .description = "Their names, separated by commas." },
                                                       { 0 } };
 
+static const struct storaged_property p_skip[] = {
+        P_VG,
+        { .name = "except",
+          .type = STORAGED_PROPERTY_STRING,
+          .max_length = 65536,
+          .description = "Volumes that must not have it, separated by commas." },
+        { 0 },
+};
+
 #define SLOW STORAGED_ACTION_SLOW
 #define READ STORAGED_ACTION_READ
 #define STORAGE STORAGED_ACTION_STORAGE
@@ -715,7 +764,12 @@ static const struct {
         { "dlm-fenced", dlm_fenced },
         { "forget", forget },
         { "inode", identify_volume },
-        { "guard-follow", follow_group },
+        { "guard-follow", follow_group, .is_changing = true },
+        { "skip-list", list_unskipped },
+        { "skip-set", set_skip_flags },
+        { "skip-clear", clear_skip_flags },
+        { "host-volumes", list_host_volumes },
+        { "drop-hints", drop_hints },
         { "await-luns", await_luns },
         { "link-layers", link_layers },
         { "bypass-top", bypass_top },
@@ -754,6 +808,11 @@ const struct storaged_action lvm_actions[] = {
         { "forget", "Remove the stale device of a volume that another node removed or changed.", STORAGE, p_volume },
         { "inode", "Show a number that identifies a volume under any name.", STORAGE | READ, p_volume },
         { "guard-follow", "Add the group's new LUNs to the disks that this node's LVM may use.", STORAGE, p_none },
+        { "skip-list", "List the disks that lack the activation-skip flag.", READ | SERIES, p_vg },
+        { "skip-set", "Set the activation-skip flag of the next few disks.", SLOW | SERIES, p_skip },
+        { "skip-clear", "Clear the activation-skip flag of the next few disks.", SLOW | SERIES, p_vg },
+        { "host-volumes", "List the disks that this node mounts, or has in its fstab.", READ | SLOW | SERIES, p_vg },
+        { "drop-hints", "Make this node's own LVM look for new physical volumes.", SERIES, p_none },
         { "await-luns", "Wait until the LUNs of the volume group answer.", STORAGE | READ, p_none },
         { "wipe", "Zero or discard the volumes that were removed on this node.", STORAGE | STORAGED_ACTION_TASK,
           p_none },

@@ -130,6 +130,7 @@ static void read_conf(const struct storaged_host *host, const char *name, HostLv
         }
         if (dm_config_tree_find_node(tree, "devices/scan_lvs"))
                 h->scans_lvs = dm_config_tree_find_bool(tree, "devices/scan_lvs", 0);
+        h->issues_discards = dm_config_tree_find_bool(tree, "devices/issue_discards", h->issues_discards);
         if (dm_config_tree_find_node(tree, USE_LOCKD)) {
                 h->uses_lockd = dm_config_tree_find_bool(tree, USE_LOCKD, 0);
                 h->pins_lockd = strcmp(name, LOCAL) == 0;

@@ -15,6 +15,7 @@ typedef struct HostLvm {
         bool has_list;         /* a devices file exists, used or not */
         bool uses_lockd;       /* use_lvmlockd */
         bool pins_lockd;       /* lvmlocal.conf sets it, to any value */
+        bool issues_discards;  /* issue_discards */
         size_t n_devices;      /* listed */
         char error[160];       /* why a file can't be read; or "" */
 } HostLvm;

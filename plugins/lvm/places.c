@@ -76,6 +76,18 @@ int places_read(Lvm *l, bool only_first, Places *ret, struct storaged_error *err
         return 0;
 }
 
+const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_offset, uint64_t *ret_bytes)
+{
+        const Place key = { .lv = lv, .bytes = 1 };
+        const Place *first = bsearch(&key, p->items, p->n, sizeof(key), compare_places);
+
+        if (!first)
+                return NULL;
+        *ret_offset = first->at;
+        *ret_bytes = first->bytes;
+        return first->device;
+}
+
 static ssize_t read_direct(const char *device, void *buf, size_t n, uint64_t at)
 {
         AUTO(closep) int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC | O_NONBLOCK);

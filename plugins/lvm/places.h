@@ -14,6 +14,8 @@ typedef struct Places {
 /* `only_first`: of each LV only the segment with its header. */
 int places_read(Lvm *l, bool only_first, Places *ret, STORAGED_ERR);
 void places_deinit(Places *p);
+/* The device on which the LV begins, with the offset and size of that segment. NULL if the LV is not linear. */
+const char *places_find_start(const Places *p, const char *lv, uint64_t *ret_offset, uint64_t *ret_bytes);
 
 /* These return -ENXIO if the LV is not linear (raid, mirror). With `p` NULL they read its device, which must be active.
  */

@@ -23,6 +23,7 @@
 #include "lvm/actions.h"
 #include "lvm/fencing/fencing.h"
 #include "lvm/guard.h"
+#include "lvm/host-lvm.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/template.h"
 #include "lvm/locks/lost.h"
@@ -191,6 +192,10 @@ static int lvm_status(void *self, struct storaged_status *ret, struct storaged_e
                 guard_follow_group(l->host, &l->state);
                 l->guarded_report = l->state.number;
         }
+        if (l->cmd.pin.may_save && l->is_shared && l->hinted_bytes != l->state.bytes) { /* it may have a new LUN */
+                host_lvm_forget_hints(l->host);
+                l->hinted_bytes = l->state.bytes;
+        }
         ret->is_active = l->state.n_missing == 0;
         ret->total_bytes = l->state.bytes;
         ret->avail_bytes = l->state.free;
@@ -249,6 +254,45 @@ static int find_unshared(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
+static int warn(const char *code, const char *summary, const char *action, storaged_finding_fn fn, void *userdata)
+{
+        const struct storaged_finding f = {
+                .size = sizeof(f), .code = code, .severity = "warning", .summary = summary, .action = action
+        };
+
+        return fn(userdata, &f);
+}
+
+static int find_system_id(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        char summary[512], action[320];
+
+        if (!l->is_shared || !l->state.system_id[0])
+                return 0;
+        (void) snprintf(summary, sizeof(summary),
+                        "volume group %s has the system ID '%s', so nodes with another ID can't use it", l->vg,
+                        l->state.system_id);
+        (void) snprintf(action, sizeof(action), "run `vgchange -y --systemid '' %s` on node %s", l->vg, l->host->node);
+        return warn("VG_SYSTEM_ID", summary, action, fn, userdata);
+}
+
+static int find_ignored_discards(const Lvm *l, storaged_finding_fn fn, void *userdata)
+{
+        char action[320];
+        HostLvm host;
+
+        if (!l->is_shared || l->discards_removed)
+                return 0;
+        host_lvm_read(l->host, &host);
+        if (!host.issues_discards)
+                return 0;
+        (void) snprintf(action, sizeof(action), "run `pvesm set %s --on-volume-remove discard=1`", l->storage);
+        return warn("LVM_DISCARDS_IGNORED",
+                    "issue_discards in lvm.conf does not apply to a shared storage, so the array keeps the space of "
+                    "removed volumes",
+                    action, fn, userdata);
+}
+
 /* Claims no protection: whether leases guard the volumes depends on the guests' manager, which the daemon checks. */
 static int tell_of_leases(const Lvm *l, storaged_finding_fn fn, void *userdata)
 {
@@ -292,18 +336,10 @@ static int tell_of_locks(const Lvm *l, storaged_finding_fn fn, void *userdata)
         return fn(userdata, &f);
 }
 
-static bool is_for_guests(const Lvm *l, const VgLv *lv)
-{
-        const char *name = str_skip(lv->name, "snap_") ?: str_skip(lv->name, REMOVED_PREFIX) ?: lv->name;
-        struct storaged_volname vol = { .size = sizeof(vol) };
-
-        return l->host->parse_volname(l->host->handle, name, &vol, NULL) == 0 && lvm_is_ours(l, lv);
-}
-
 static const VgLv *find_autoactivated(const Lvm *l, bool for_guests)
 {
         for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++)
-                if (lv->is_autoactivated && is_for_guests(l, lv) == for_guests)
+                if (lv->is_autoactivated && lvm_is_for_guests(l, lv) == for_guests)
                         return lv;
         return NULL;
 }
@@ -322,7 +358,7 @@ static int end_autoactivation(Lvm *l, struct storaged_error *err)
         if (!find_autoactivated(l, false))
                 return lvm_cmd(&l->cmd, "turn off autoactivation", err, "vgchange -y --setautoactivation n %s", l->vg);
         for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++)
-                if (lv->is_autoactivated && is_for_guests(l, lv))
+                if (lv->is_autoactivated && lvm_is_for_guests(l, lv))
                         r = lvm_cmd(&l->cmd, "turn off autoactivation", err, "lvchange -y --setautoactivation n %s/%s",
                                     l->vg, lv->name);
         return r;
@@ -339,6 +375,10 @@ static int lvm_health(void *self, storaged_finding_fn fn, void *userdata, struct
                 r = vg_is_shared(&l->state) ? tell_of_locks(l, fn, userdata) : tell_of_leases(l, fn, userdata);
         if (r == 0)
                 r = find_unshared(l, fn, userdata);
+        if (r == 0)
+                r = find_system_id(l, fn, userdata);
+        if (r == 0)
+                r = find_ignored_discards(l, fn, userdata);
         if (r == 0)
                 r = lost_find(l, fn, userdata);
         if (r == 0)

@@ -184,9 +184,11 @@ static int free_safely(Lvm *l, const char *name, struct storaged_error *err)
         drop_other_tags(vg_find(&l->state, name), tag, &options);
         if (strbuf_error(&options) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        l->cmd.is_removing = true;
         r = lvm_cmd(&l->cmd, "mark a volume as removed", err, "lvchange -y %s %s/%s", options.data, l->vg, name);
+        l->cmd.is_removing = false;
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "rename a removed volume", err, "lvrename %s %s %s", l->vg, name, removed);
+                r = lvm_rename_lv(l, "rename a removed volume", name, removed, err);
         vg_forget(&l->state);
         return r == 0 ? lvm_fault(l, "free.renamed", err) : r;
 }
@@ -279,11 +281,7 @@ int lvm_reap(Lvm *l, const char *volumes, struct storaged_error *err)
                 lv = r == 0 ? vg_find(&l->state, name) : NULL;
                 if (!lv || !is_removed(l, lv))
                         continue; /* another removal has done it */
-                /*
-                 * If LVM is configured for it, this also frees the space on the array. The content is already wiped.
-                 */
-                r = lvm_cmd(&l->cmd, "free the space of a removed volume", err, "lvremove -y -f %s/%s", l->vg, name);
-                vg_forget(&l->state);
+                r = lvm_remove(l, name, err);
                 if (r == -EBUSY) /* another removal is wiping it again, and will free it */
                         r = 0;
         }
@@ -379,8 +377,10 @@ static int begin_free(Lvm *l, STORAGED_VOL, struct storaged_error *err)
         if (r != 0 || n == 0)
                 return r;
         unfinished_tag(l, tag);
+        l->cmd.is_removing = true; /* a restore of any later version would continue the removal */
         r = lvm_cmd(&l->cmd, "begin to remove a volume", err,
                     "lvchange -y --addtag %s --addtag " UNFINISHED_FREE_TAG " %s/%s", tag, l->vg, vol->name);
+        l->cmd.is_removing = false;
         vg_forget(&l->state);
         return r;
 }

@@ -13,9 +13,8 @@
 #include "lvm/places.h"
 #include "wire/json.h"
 
-/* Against nodes that would not grow the LV: LVM activates it only with -K, which Proxmox VE's own code does not pass.
- */
-#define GUARD "--setactivationskip y -K --addtag " UNFINISHED_FOR_OLD_TAG
+/* Against nodes that would not grow the LV. lvm_create() also sets the activation-skip flag of every thin LV. */
+#define GUARD "--addtag " UNFINISHED_FOR_OLD_TAG
 #define CHECK_LEAKS 3 /* exit status of qemu-img check: clusters are lost, as after a crash, but no data is */
 
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,

@@ -154,7 +154,7 @@ static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, char name[stat
                               "volume %s:%s: a rollback temporarily needs the name %s/%s, but a volume of that name "
                               "exists; rename it",
                               l->storage, vol->name, l->vg, name);
-        r = r ?: lvm_cmd_check_whole(&l->cmd, "roll a volume back", err);
+        r = r ?: lvm_cmd_check_change(&l->cmd, "roll a volume back", err);
         return r ?: lvm_refuse_open(l, vol->name, err);
 }
 

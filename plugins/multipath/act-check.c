@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Actions that ask each path of a LUN for its identity and size. `lun-check` only reads. `lun-rescan` makes the kernel
- * read the sizes again, and requires that all paths are up and report the same size. `lun-resize-map` then resizes the
+ * read the sizes again, and requires that all working paths report the same size. `lun-resize-map` then resizes the
  * map, and checks the result in device-mapper.
  */
 #include <errno.h>
@@ -15,6 +15,7 @@
 #include "multipath/scsi.h"
 #include "common/sysfs.h"
 #include "common/work.h"
+#include "wire/json-rows.h"
 
 #define RESCAN_DEADLINE_MS 15000
 #define RESIZE_TRIES 24 /* multipathd answers "timeout" while it reads its configuration */
@@ -139,8 +140,8 @@ static int compare_paths(Act *a, json_object *lun, uint64_t *ret)
 
                 if (d->result < 0)
                         return error_set(a->err, -ENOLINK,
-                                         "node %s: path %s of LUN %s: %s; all paths must be up for a resize", node,
-                                         d->dev, wwid, scsi_result_text(d->result));
+                                         "node %s: path %s of LUN %s: %s; try again when multipathd has noticed that",
+                                         node, d->dev, wwid, scsi_result_text(d->result));
                 if (scsi_is_other(d, wwid))
                         return error_set(a->err, -ESTALE,
                                          "node %s: path %s leads to LUN %s, not to %s; run pvesm lun scan", node,
@@ -156,20 +157,34 @@ static int compare_paths(Act *a, json_object *lun, uint64_t *ret)
         return 0;
 }
 
+/* *ret: {"wwid", "paths"} of the LUN, without the paths that are down. */
+static int select_usable_paths(json_object *lun, json_object **ret)
+{
+        AUTO_JSON *usable = json_object_new_object();
+        json_object *paths = json_ensure(usable, "paths", json_object_new_array);
+
+        if (!paths || json_add_string(usable, "wwid", act_text(lun, "wwid")) < 0)
+                return -ENOMEM;
+        JSON_EACH (path, json_get(lun, "paths"))
+                if (json_get_bool(path, "usable", false) && json_push(paths, json_object_get(path)) < 0)
+                        return -ENOMEM;
+        *ret = TAKE(usable);
+        return 0;
+}
+
 int act_rescan(Act *a)
 {
-        AUTO_JSON *all = NULL;
+        AUTO_JSON *all = NULL, *usable = NULL;
         json_object *lun = NULL;
         uint64_t bytes = 0;
         int r = act_find_lun(a, &all, &lun);
 
-        if (r >= 0 && json_get_int(lun, "n_active", 0) < json_get_int(lun, "n_paths", 0))
-                r = error_set(a->err, -ENOLINK, "node %s: LUN %s: %s; all paths must be up for a resize", a->host->node,
-                              act_text(lun, "wwid"), act_text(lun, "reason"));
         if (r >= 0)
-                r = rescan_paths(a, lun);
+                r = select_usable_paths(lun, &usable);
         if (r >= 0)
-                r = compare_paths(a, lun, &bytes);
+                r = rescan_paths(a, usable);
+        if (r >= 0)
+                r = compare_paths(a, usable, &bytes);
         if (r < 0)
                 return r;
         json_add_int(a->reply, "size", (int64_t) bytes);
@@ -201,6 +216,31 @@ static int wait_for_size(Act *a, const char *block, uint64_t wanted)
                                    a->host->node, block, have, wanted);
 }
 
+/* Parks the paths of the map that have missed the rescan. The map keeps at least one path that works. */
+static int park_outdated_paths(Act *a, json_object *lun, uint64_t bytes)
+{
+        bool has_current_path = false;
+        int n = 0;
+
+        JSON_EACH (path, json_get(lun, "paths"))
+                if (json_get_bool(path, "usable", false) && block_bytes(a->host, act_text(path, "dev")) == bytes)
+                        has_current_path = true;
+        if (!has_current_path)
+                return 0;
+        JSON_EACH (path, json_get(lun, "paths")) {
+                const char *dev = act_text(path, "dev");
+                int r;
+
+                if (!str_skip(dev, "sd") || !json_get(path, "dm_state") || block_bytes(a->host, dev) == bytes)
+                        continue;
+                r = act_park_path(a, dev);
+                if (r < 0)
+                        return r;
+                n++;
+        }
+        return json_add_int(a->reply, "parked", n);
+}
+
 int act_resize_map(Act *a)
 {
         const char *wanted = storaged_config_get(a->args, "size");
@@ -215,6 +255,9 @@ int act_resize_map(Act *a)
         if (!*act_text(lun, "dm"))
                 return wait_for_size(a, act_text(lun, "device") + strlen("/dev/"), bytes);
         if ((uint64_t) json_get_int(lun, "size", 0) != bytes) {
+                r = park_outdated_paths(a, lun, bytes);
+                if (r < 0)
+                        return r;
                 (void) snprintf(command, sizeof(command), "resize map %s", act_text(lun, "name"));
                 for (int i = 0; (r = daemon_tell(command, RESIZE_ASK_MS, a->err)) == -EAGAIN && i < RESIZE_TRIES; i++)
                         if (a->host->progress(a->host->handle, 0, 0) != 0)

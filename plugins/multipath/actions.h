@@ -67,6 +67,11 @@ int act_check(Act *a);
 int act_rescan(Act *a);
 int act_resize_map(Act *a);
 
+/* --- parked.c */
+/* Takes a path that is down out of its map, until act_restore_paths() finds that it works again. */
+int act_park_path(Act *a, const char *dev);
+int act_restore_paths(Act *a);
+
 /* --- act-scan.c */
 typedef struct ScanWrite {
         char path[96], text[48];

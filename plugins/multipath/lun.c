@@ -10,6 +10,7 @@
 
 #include "wire/json.h"
 #include "multipath/nvme.h"
+#include "common/sysfs.h"
 #include "common/use.h"
 
 static const MapPath *map_path_of(const Lun *l, const DiskPath *p)
@@ -249,6 +250,14 @@ static void add_names(json_object *o, const Lun *l)
         }
 }
 
+static bool can_discard(const Lun *l, int sys)
+{
+        char path[96];
+
+        (void) snprintf(path, sizeof(path), "block/%.31s/queue/discard_max_bytes", l->block);
+        return sysfs_number(sys, path, 0) > 0;
+}
+
 json_object *lun_to_json(const Lun *l, int sys)
 {
         json_object *o = json_object_new_object(), *paths = json_object_new_array();
@@ -273,6 +282,8 @@ json_object *lun_to_json(const Lun *l, int sys)
         json_add_int(o, "n_active", (int64_t) n_usable);
         if (is_write_protected(l))
                 json_add_int(o, "read_only", 1);
+        if (can_discard(l, sys))
+                json_add_int(o, "discard", 1);
         if (l->map)
                 json_add_text(o, "queueing", l->map->queueing);
         add_content(o, l->content);

@@ -31,6 +31,7 @@ sub on_delete_hook {
     my $result = $builtin->on_delete_hook($storeid, @more);
 
     remove_file(switch_path($storeid));
+    remove_file(root() . "/etc/pve/priv/storaged/activation-skip/$storeid");
     return $result;
 }
 

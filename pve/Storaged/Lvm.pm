@@ -39,13 +39,15 @@ sub on_add_hook {
     return $result;
 }
 
-# Activates a volume of a storage that is not managed. LVM skips a thin disk there, and reports no error.
+# Activates a volume of a storage that is not managed. LVM skips a thin or protected disk there, and reports no error.
 sub activate_volume {
     my ($class, $storeid, $scfg, $volname, @more) = @_;
     my $result = $class->SUPER::activate_volume($storeid, $scfg, $volname, @more);
 
-    return $result if $volname !~ /\.qcow2\z/ || -e "/dev/$scfg->{vgname}/$volname";
-    die "'$storeid:$volname' is missing, or a thin disk, which needs: storagectl manage $storeid\n";
+    return $result if -e "/dev/$scfg->{vgname}/$volname";
+    die "'$storeid:$volname' is missing, or a thin disk, which needs: storagectl manage $storeid\n" if $volname =~ /\.qcow2\z/;
+    warn "'$storeid:$volname' has no device; if LVM has skipped it, run: storagectl vg protect $scfg->{vgname} --off 1\n";
+    return $result;
 }
 
 # Also takes the second lock, under which thin disks grow while the storage's lock is busy (core/thin/extend.c).

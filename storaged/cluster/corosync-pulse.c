@@ -122,6 +122,7 @@ static bool beat(Sender *s)
         b.is_quorate = info.flags & VOTEQUORUM_INFO_QUORATE;
         b.votes = info.total_votes;
         b.threshold = info.quorum;
+        b.expected = info.highest_expected;
         (void) send(s->fd, &b, sizeof(b), MSG_NOSIGNAL | MSG_DONTWAIT); /* a later beat replaces a lost one */
         return true;
 }

@@ -413,6 +413,8 @@ static int source_adopt(MemberSource *s, Look *k)
                 s->quorum_io = sd_event_source_disable_unref(s->quorum_io);
                 return -EIO;
         }
+        /* A request that arrives after a change of the members must not be answered by the old ones. */
+        (void) sd_event_source_set_priority(s->quorum_io, SD_EVENT_PRIORITY_IMPORTANT);
         s->quorum = k->quorum;
         s->cmap = k->cmap;
         s->has_quorum = true;

@@ -131,6 +131,7 @@ static void membership_tell(Membership *m)
                 /* Whoever reads this is talking to the local node. */
                 n->is_online = n->is_local || (!m->is_silent && is_reported(m, n));
                 n->is_confirmed_off &= !n->is_online;
+                n->is_unexpected &= !n->is_online;
         }
         is_majority = membership_is_majority(m);
         for (size_t i = 0; i < m->list.nodes.n; i++)
@@ -149,6 +150,37 @@ void membership_set_confirmed_off(Membership *m, const char *name, bool is_off)
         membership_tell(m);
 }
 
+void membership_note_lowered_votes(Membership *m)
+{
+        VEC_EACH (n, &m->list.nodes)
+                n->is_unexpected = !n->is_local && !is_reported(m, n);
+}
+
+uint64_t membership_count_votes(const Membership *m, bool is_online)
+{
+        uint64_t votes = 0;
+
+        VEC_EACH (n, &m->list.nodes)
+                if (n->is_online == is_online)
+                        votes += n->votes;
+        return votes;
+}
+
+static uint64_t count_node_votes(const Membership *m)
+{
+        return membership_count_votes(m, true) + membership_count_votes(m, false);
+}
+
+/* Whether somebody has lowered the expected votes, with any program. Corosync raises them when the nodes return. */
+static bool is_lowered_by_hand(const Membership *m, const PulseBeat *beat)
+{
+        const uint64_t configured = m->list.expected_votes > 0 ? m->list.expected_votes : count_node_votes(m);
+
+        if (m->list.is_last_man_standing || m->list.allows_downscale) /* then Corosync lowers them, too */
+                return false;
+        return beat->is_quorate && beat->expected > 0 && beat->expected < configured;
+}
+
 static void on_beat(void *userdata, const PulseBeat *beat)
 {
         Membership *m = userdata;
@@ -158,6 +190,8 @@ static void on_beat(void *userdata, const PulseBeat *beat)
         m->is_pulse_majority = beat && beat->is_quorate && is_most(m, beat->threshold);
         if (pulse_beat_is_majority(beat, membership_get_majority(m)))
                 m->pulse_usec = beat->usec;
+        if (beat && is_lowered_by_hand(m, beat))
+                membership_note_lowered_votes(m);
         if (m->is_silent != was_silent)
                 log_warning("cluster: %s", beat ? "Corosync delivers messages again"
                                                 : "Corosync delivers no messages, no quorum until it does");
@@ -222,6 +256,7 @@ static void on_list(void *userdata, const MemberList *list)
                         if (m->list.nodes.items[k].id == next.nodes.items[i].id) {
                                 next.nodes.items[i].gone_usec = m->list.nodes.items[k].gone_usec;
                                 next.nodes.items[i].is_confirmed_off = m->list.nodes.items[k].is_confirmed_off;
+                                next.nodes.items[i].is_unexpected = m->list.nodes.items[k].is_unexpected;
                         }
         VEC_DEINIT(&m->list.nodes);
         m->list = next;
@@ -336,21 +371,27 @@ bool membership_is_quorate(const Membership *m)
 
 bool membership_is_majority(const Membership *m)
 {
-        uint64_t votes = 0;
+        const uint64_t votes = membership_count_votes(m, true);
 
         if (!m->is_cluster)
                 return true;
-        for (size_t i = 0; i < m->list.nodes.n; i++)
-                votes += m->list.nodes.items[i].is_online ? m->list.nodes.items[i].votes : 0;
         return membership_is_quorate(m) && m->has_list && (is_most(m, votes) || m->is_pulse_majority);
+}
+
+bool membership_has_vital_node(const Membership *m)
+{
+        const uint64_t all = count_node_votes(m) + m->list.device_votes;
+
+        VEC_EACH (n, &m->list.nodes)
+                if (m->list.nodes.n > 1 && all - n->votes <= all / 2)
+                        return true;
+        return false;
 }
 
 bool membership_needs_all(const Membership *m)
 {
-        uint64_t all = m->list.device_votes;
+        const uint64_t all = count_node_votes(m) + m->list.device_votes;
 
-        VEC_EACH (n, &m->list.nodes)
-                all += n->votes;
         VEC_EACH (n, &m->list.nodes)
                 if ((n->votes > 0 || n->is_local) && all - n->votes > all / 2)
                         return false;
@@ -400,8 +441,9 @@ int membership_check_quorum(const Membership *m, struct storaged_error *err)
                                  m->node);
         return error_set(err, -EROFS,
                          "no quorum: node '%s' reaches %zu of %zu nodes of the cluster, itself included; nothing was "
-                         "changed, it works again when the majority is back",
-                         m->node, n_online, m->list.nodes.n);
+                         "changed, it works again when the majority is back. If the missing nodes are off, run `pvecm "
+                         "expected %u`",
+                         m->node, n_online, m->list.nodes.n, (unsigned) membership_count_votes(m, true));
 }
 
 const Member *membership_get_members(const Membership *m, size_t *ret_n)

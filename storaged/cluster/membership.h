@@ -25,6 +25,7 @@ typedef struct Member {
         char other_ips[MEMBER_LINKS_MAX - 1][64];
         bool is_online, is_local;
         bool is_confirmed_off;
+        bool is_unexpected; /* an administrator has lowered the expected votes since it was last online */
         uint64_t gone_usec; /* CLOCK_MONOTONIC; since then offline without a break while we were the majority; or 0 */
 } Member;
 
@@ -58,6 +59,12 @@ uint64_t membership_get_majority(const Membership *m);
 bool membership_needs_all(const Membership *m);
 /* Whether an administrator has confirmed that it is off. Then a majority does without it, until it is online again. */
 void membership_set_confirmed_off(Membership *m, const char *name, bool is_off);
+/* The votes of the nodes that are online, or of the others. */
+uint64_t membership_count_votes(const Membership *m, bool is_online);
+/* Sets Member.is_unexpected for the nodes that are offline now. */
+void membership_note_lowered_votes(Membership *m);
+/* Whether the loss of some single node would leave the others without a majority. */
+bool membership_has_vital_node(const Membership *m);
 /* The option of corosync.conf by which both sides of a split can be quorate, or NULL. */
 const char *membership_get_split_option(const Membership *m);
 

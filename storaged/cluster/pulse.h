@@ -14,6 +14,7 @@ typedef struct PulseBeat {
         bool is_quorate;
         uint32_t votes;     /* of this side, with those that the quorum device has given to it */
         uint32_t threshold; /* the votes that make a quorum now */
+        uint32_t expected;  /* the expected votes that are in effect; 0: unknown */
 } PulseBeat;
 
 /* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */

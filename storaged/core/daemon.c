@@ -90,9 +90,12 @@
 #include "core/pve/thin-nodes.h"
 #include "core/san/lun-job.h"
 #include "core/san/lun-dependents.h"
+#include "core/san/lun-parked.h"
 #include "core/san/lun.h"
 #include "core/san/multipath-config.h"
 #include "core/san/multipath-recheck.h"
+#include "core/san/vg-majority.h"
+#include "core/san/vg-protect.h"
 #include "core/san/vg-writers.h"
 #include "core/separate/separate.h"
 #include "core/pve/host.h"
@@ -108,6 +111,7 @@
 #include "core/thin/thin.h"
 #include "core/volume/migrate.h"
 #include "core/volume/removal.h"
+#include "core/volume/renamed-node.h"
 #include "core/volume/unleased.h"
 #include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
@@ -165,7 +169,9 @@ static const Duty *const duties[] = {
         &bootstrap_duty,        /* core/members/bootstrap.c */
         &renewal_duty,          /* core/members/renewal.c */
         &recheck_duty,          /* core/san/multipath-recheck.c */
+        &lun_parked_duty,       /* core/san/lun-parked.c */
         &lun_remove_duty,       /* core/san/lun-remove.c */
+        &vg_majority_duty,      /* core/san/vg-majority.c */
         &vg_writers_duty,       /* core/san/vg-writers.c */
         &drain_resume_duty,     /* core/drain/drain.c */
         &resume_duty,           /* core/guest/resume.c */
@@ -560,6 +566,8 @@ static void on_defined(Job *j, Defining *d, bool is_written)
 
         manage_on_defined(j, d, is_written);
         if (is_written)
+                vg_protect_on_defined(j, d);
+        if (is_written)
                 (void) job_twins_update(j, d->id, &ignored);
         if (is_written && storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
@@ -618,6 +626,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 r = login_open(c, o->worker_path);
         if (r < 0)
                 return error_set(err, r, "out of memory");
+        worker_pool_set_group_check(c->workers, vg_majority_check, c);
         r = load_plugins(c, o, err);
         if (r < 0)
                 return r;
@@ -634,6 +643,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         cluster_locks_set_breakable(c->locks, volume_lock_is_breakable, c);
         if (o->lock_life_s > 0)
                 cluster_locks_set_life(c->locks, o->lock_life_s);
+        renamed_node_take_leases(c);
         r = task_store_new(&c->tasks, &c->paths, c->node, c->event, err);
         if (r < 0)
                 return r;
@@ -739,6 +749,8 @@ Core *daemon_free(Core *c)
         is_hanging = !aside_end(c);
         jobs_end(c);
         duties_end(c);
+        if (!is_hanging)
+                vg_majority_record_stop(c);
         if (c->locks)
                 cluster_locks_stop(c->locks); /* ends all waits for locks */
         c->https_cert = https_cert_free(c->https_cert);

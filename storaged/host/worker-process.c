@@ -325,6 +325,12 @@ WorkerLimits worker_pool_get_limits(const WorkerPool *p)
         return p->limits;
 }
 
+void worker_pool_set_group_check(WorkerPool *p, worker_group_fn fn, void *userdata)
+{
+        p->check_group = fn;
+        p->check_group_userdata = userdata;
+}
+
 void worker_pool_watch(WorkerPool *p, void (*fn)(void *userdata), void *userdata)
 {
         p->on_end = fn;

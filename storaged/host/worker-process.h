@@ -37,6 +37,8 @@ struct WorkerPool {
         unsigned n_processes, n_abandoned;
         void (*on_end)(void *userdata);
         void *on_end_userdata;
+        worker_group_fn check_group;
+        void *check_group_userdata;
 };
 
 /* Starts a process, which the pool then owns. When it ends, `owner` is told, unless it was freed before. */

@@ -238,13 +238,27 @@ static void on_progress_or_log(Worker *w, const Frame *f)
                 w->progress(w->call_userdata, json_get_uint(o, "done", 0), json_get_uint(o, "total", 0));
 }
 
-static enum worker_question read_question(const Frame *f)
+static enum worker_question read_question(json_object *body)
 {
-        AUTO_JSON *o = NULL;
-
-        if (json_parse(f->body.data ? f->body.data : "", f->body.len, &o) < 0 || !json_get(o, "lock"))
+        if (!json_get(body, "lock"))
                 return WORKER_COMMITS;
-        return json_get_bool(o, "lock", false) ? WORKER_WANTS_LOCK : WORKER_RETURNS_LOCK;
+        return json_get_bool(body, "lock", false) ? WORKER_WANTS_LOCK : WORKER_RETURNS_LOCK;
+}
+
+static int answer_question(Worker *w, const Frame *f, json_object *answer, struct storaged_error *err)
+{
+        const WorkerPool *pool = w->pool;
+        AUTO_JSON *body = NULL;
+        const char *group;
+
+        if (!w->has_call || f->call != w->call_number)
+                return error_set(err, -ECANCELED, "this call was cancelled");
+        if (json_parse(f->body.data ? f->body.data : "", f->body.len, &body) == -ENOMEM)
+                return error_set(err, -ENOMEM, "out of memory");
+        group = json_get_string(body, "group");
+        if (group)
+                return pool->check_group ? pool->check_group(pool->check_group_userdata, group, err) : 0;
+        return w->ask ? w->ask(w->call_userdata, read_question(body), answer, err) : 0;
 }
 
 /* The worker waits for the answer. If none reaches it, it changes nothing. */
@@ -253,14 +267,11 @@ static void on_ask(Worker *w, const Frame *f)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *answer = json_object_new_object();
         const char *text;
-        int r = 0;
+        int r;
 
         if (!answer)
                 return;
-        if (!w->has_call || f->call != w->call_number)
-                r = error_set(&err, -ECANCELED, "this call was cancelled");
-        else if (w->ask)
-                r = w->ask(w->call_userdata, read_question(f), answer, &err);
+        r = answer_question(w, f, answer, &err);
         if (r < 0) {
                 (void) json_add_int(answer, "code", r);
                 (void) json_add_string(answer, "text", err.text);

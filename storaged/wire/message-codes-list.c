@@ -167,7 +167,8 @@ const MessageCode message_codes[] = {
         { "NODE_TOO_OLD", "node '{node}' runs storaged {version}, which is too old for this cluster: upgrade it to "
                           "{previous} or newer" },
         { "NO_QUORUM", "no quorum: node '{node}' reaches {count} of {total} nodes of the cluster, itself included; "
-                       "nothing was changed, it works again when the majority is back" },
+                       "nothing was changed, it works again when the majority is back. If the missing nodes are off, "
+                       "run `pvecm expected {votes}`" },
         { "NO_COROSYNC",
           "no quorum: Corosync does not answer on node '{node}'; nothing was changed, see systemctl status corosync" },
         { "NO_CERTIFICATE", "this node has no certificate: it can't exchange requests with other nodes" },

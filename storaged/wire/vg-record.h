@@ -18,6 +18,8 @@
 /* Each has a file GROUP@NODE for a change of a shared group without a lock manager: its mark, and its flock. */
 #define VG_WRITERS_CLUSTER "/etc/pve/priv/storaged/vg-writers"
 #define VG_WRITERS_LOCAL "/run/storaged/vg-writers"
+/* It has a file for each storage whose new disks get LVM's activation-skip flag. */
+#define VG_ACTIVATION_SKIP "/etc/pve/priv/storaged/activation-skip"
 /* One for all groups: LVM has no lock that guards the creation of the first sanlock group and its global lock. */
 #define VG_LOCK_NAME "storaged-vgs"
 #define VG_RECORD_SUFFIX ".json"

@@ -241,13 +241,11 @@ int chain_add_overlay(Lvm *l, STORAGED_VOL, Links *all, const char *snap, bool i
                     (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000,
                     layer_is_thin(l, vol->name) ? "--addtag " LOOSE_TAG : "", l->vg, vol->name);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "rename the volume to its snapshot", err, "lvrename %s %s %s", l->vg, vol->name,
-                            lv);
+                r = lvm_rename_lv(l, "rename the volume to its snapshot", vol->name, lv, err);
         if (r == 0)
                 r = lvm_fault(l, "snapshot.renamed", err);
         if (r == 0)
-                r = lvm_cmd(&l->cmd, "rename the new overlay to the volume", err, "lvrename %s %s %s", l->vg, fresh,
-                            vol->name);
+                r = lvm_rename_lv(l, "rename the new overlay to the volume", fresh, vol->name, err);
         vg_forget(&l->state);
         /* Another node that has just activated the storage may have done it. */
         if (r == -ENOENT && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 && vg_find(&l->state, vol->name) &&
@@ -337,7 +335,7 @@ static int begin_rollback(Lvm *l, STORAGED_VOL, const char *snap, Links **all, c
 {
         int r = chain_begin(l, vol, false, all, err);
 
-        r = r ?: lvm_cmd_check_whole(&l->cmd, "roll a volume back", err);
+        r = r ?: lvm_cmd_check_change(&l->cmd, "roll a volume back", err);
         r = r ?: links_find(l, vol, *all, snap, ret, err);
         r = r ?: links_need_own(l, vol, *all, *ret, err);
         r = r ?: links_need_content(l, vol, *ret, err);
@@ -434,7 +432,7 @@ static int repair_one(Lvm *l, const char *name, bool is_rollback, struct storage
         if (!is_rollback && judge_overlay(l, name, volume) != OVERLAY_READY)
                 return 0;
         if (!is_rollback) {
-                r = lvm_cmd(&l->cmd, "finish a snapshot", err, "lvrename %s %s %s", l->vg, name, volume);
+                r = lvm_rename_lv(l, "finish a snapshot", name, volume, err);
                 vg_forget(&l->state);
                 return r;
         }

@@ -73,7 +73,7 @@ int layer_change(Lvm *l, const char *name, struct storaged_error *err, const cha
 
 int layer_rename(Lvm *l, const char *from, const char *to, struct storaged_error *err)
 {
-        return after_change(l, lvm_cmd(&l->cmd, "rename a volume", err, "lvrename %s %s %s", l->vg, from, to), err);
+        return after_change(l, lvm_rename_lv(l, "rename a volume", from, to, err), err);
 }
 
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)

@@ -5,6 +5,7 @@
 #include "api/route.h"
 #include "core/pve/host.h"
 #include "core/pve/manage.h"
+#include "core/san/vg-protect.h"
 
 static void show(Request *r)
 {
@@ -16,7 +17,8 @@ static void change(Request *r)
         ManageCall call = { .storage = request_get(r, "storage"),
                             .user = r->user,
                             .is_managed = str_eq(r->route->method, "PUT"),
-                            .is_forced = params_get_bool(&r->params, "force", false) };
+                            .is_forced = params_get_bool(&r->params, "force", false),
+                            .hooks = &vg_protect_hooks };
 
         manage_begin(r->core, &call, request_on_reply, r);
 }

@@ -31,6 +31,8 @@ static void run_vg(Request *r)
                 .locking = request_get(r, "locking"),
                 .wipe = request_get(r, "wipe-signature"),
                 .n_paths = (uint32_t) params_get_int(&r->params, "paths", 0),
+                .is_off = params_get_bool(&r->params, "off", false),
+                .nodes = request_get(r, "nodes"),
                 .user = r->user,
         };
 
@@ -53,7 +55,7 @@ static const char *get_or(const Request *r, const char *name, const char *dflt)
 static json_object *plan_of(const Request *r, const char *wwid)
 {
         static const char *const keys[] = {
-                "base", "content", "nodes", "saferemove", "snapshot-as-volume-chain", "thin",
+                "base", "content", "nodes", "on-volume-remove", "saferemove", "snapshot-as-volume-chain", "thin",
         };
         AUTO_JSON *plan = json_object_new_object();
         json_object *properties = json_ensure(plan, "properties", json_object_new_object);
@@ -135,9 +137,12 @@ static const char *const lockings[] = { "sanlock", "dlm", "none", NULL };
           .type = PARAM_INTEGER, \
           .min = 1,              \
           .max = 1024,           \
-          .description = "Paths that each node must have; default: the highest number on any node." }
+          .description = "Paths that each node must have; default: 1 to extend a group, else the most on any node." }
+#define P_NODES \
+        { .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." }
 
-static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PATHS, { 0 } };
+static const ParamSpec create_params[] = { P_VG, P_WWID, P_LOCKING, P_WIPE, P_PATHS, P_NODES, { 0 } };
+static const ParamSpec destroy_params[] = { P_NODES, { 0 } };
 static const ParamSpec extend_params[] = { P_WWID, P_WIPE, P_PATHS, { 0 } };
 static const ParamSpec reduce_params[] = { P_WWID, { 0 } };
 static const ParamSpec convert_params[] = { P_LOCKING, { 0 } };
@@ -145,6 +150,10 @@ static const ParamSpec accept_params[] = {
         { .name = "wwid",
           .max_length = 4096,
           .description = "Its LUNs, with commas, if the node sees several groups or copies." },
+        { 0 },
+};
+static const ParamSpec protect_params[] = {
+        { .name = "off", .type = PARAM_BOOLEAN, .description = "Clear the flags instead." },
         { 0 },
 };
 static const ParamSpec setup_params[] = {
@@ -156,7 +165,10 @@ static const ParamSpec setup_params[] = {
         { .name = "storage", .max_length = 255, .description = "Id of the new storage; default: the group's name." },
         { .name = "base", .max_length = 512, .description = "The LUN as a volume of its iSCSI storage." },
         { .name = "content", .flags = PARAM_LIST, .description = "What may be stored there." },
-        { .name = "nodes", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Nodes that use it. Default: all." },
+        P_NODES,
+        { .name = "on-volume-remove",
+          .max_length = 64,
+          .description = "With discard=1, the array gets freed space back." },
         { .name = "saferemove", .type = PARAM_BOOLEAN, .description = "Overwrite volumes that are removed." },
         { .name = "snapshot-as-volume-chain", .type = PARAM_BOOLEAN, .description = "Allow snapshots, with qcow2." },
         { .name = "thin", .type = PARAM_BOOLEAN, .description = "New disks start small, and grow with their data." },
@@ -175,10 +187,10 @@ static const ParamSpec undo_params[] = {
 
 const Route vg_routes[] = {
         { "POST", "/cluster/vgs", create_params, .op = VG_CREATE, .permission = ALLOCATE,
-          .description = "Creates a volume group on a LUN that all nodes see; a task.", .handler = run_vg },
+          .description = "Creates a volume group on a LUN that all its nodes see; a task.", .handler = run_vg },
         { "GET", "/cluster/vgs/{vgname}", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "A volume group, and its active volumes on each node.", .handler = get_vg },
-        { "DELETE", "/cluster/vgs/{vgname}", .op = VG_DESTROY, .permission = ALLOCATE,
+        { "DELETE", "/cluster/vgs/{vgname}", destroy_params, .op = VG_DESTROY, .permission = ALLOCATE,
           .description = "Removes a volume group without volumes; a task.", .handler = run_vg },
         { "POST", "/cluster/vgs/{vgname}/extend", extend_params, .op = VG_EXTEND, .permission = ALLOCATE,
           .description = "Adds a LUN to the volume group; a task.", .handler = run_vg },
@@ -191,6 +203,8 @@ const Route vg_routes[] = {
         { "POST", "/cluster/vgs/{vgname}/accept", accept_params, .op = VG_ACCEPT, .permission = SET_UP,
           .description = "Makes its storages use the group of that name that this node sees now; a task.",
           .handler = run_vg },
+        { "POST", "/cluster/vgs/{vgname}/protect", protect_params, .op = VG_PROTECT, .permission = ALLOCATE,
+          .description = "Gives the disks of guests LVM's activation-skip flag; a task.", .handler = run_vg },
         { "GET", "/cluster/lun-setups", .permission = PERMIT("/", PRIV_SYS_AUDIT),
           .description = "Setups that run or have failed.", .handler = list_setups },
         { "POST", "/cluster/lun-setups", setup_params, .permission = SET_UP,

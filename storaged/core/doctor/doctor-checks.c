@@ -253,6 +253,7 @@ const DoctorCheck doctor_checks[] = {
         { "reservations", check_reservations },
         { "guests", check_guests },
         { "HA setup", check_ha },
+        { "shared volume groups", check_group_protection },
         { "thin disks", check_thin_nodes },
         { "Proxmox VE", check_pve },
         { "Proxmox VE's HA", check_pve_ha },

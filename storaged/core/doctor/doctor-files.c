@@ -62,6 +62,22 @@ static int write_probe(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
+/* The cluster file system stays read-only despite a quorum while too many of the voting nodes don't run it. */
+static void report_waiting_directory(Doctor *d, const char *type, int error)
+{
+        AUTO(strbuf_deinit) StrBuf voters = STRBUF_INIT, action = STRBUF_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(d->core->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online)
+                        strbuf_addf(&voters, "%s%s", voters.len > 0 ? ", " : "", m->name);
+        strbuf_addf(&action, "check that the cluster file system runs on %s; where it was removed, stop Corosync",
+                    voters.data ?: "");
+        doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", d->core->paths.cluster, action.data,
+                   "the cluster directory (on %s) can't be written: %s", type, fs_strerror(error));
+}
+
 void check_cluster_directory(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -75,7 +91,9 @@ void check_cluster_directory(Doctor *d)
                 return;
         }
         r = job_aside(d->job, write_probe, d, &err);
-        if (r < 0)
+        if ((r == -EACCES || r == -EROFS) && membership_is_cluster(d->core->members))
+                report_waiting_directory(d, type, r);
+        else if (r < 0)
                 doctor_row(d, "error", "CLUSTER_DIRECTORY_READ_ONLY", dir,
                            r == -ETIMEDOUT
                                    ? "it waits while Corosync finds out that a node is lost; if this lasts, " FS_ADVICE

@@ -42,8 +42,11 @@ static void check_storage(Doctor *d, const char *id)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = config_find(d->core->config, id);
+        const char *risk = thin_describe_vote_risk(d->core, s);
         char action[STORAGE_ID_MAX + 32];
 
+        if (risk)
+                doctor_row(d, "warning", "THIN_TOO_FEW_VOTES", id, THIN_VOTE_REMEDY, "%s", risk);
         /* Other checks report a node that does not answer. */
         if (s && job_thin_check_nodes(d->job, s, &why) == -EOPNOTSUPP)
                 doctor_row(d, "error", "THIN_NODE_TOO_OLD", id, "upgrade that node", "%s", why.text);

@@ -95,6 +95,8 @@ void check_ha(Doctor *d);
 
 /* doctor-pve-ha.c */
 void check_pve_ha(Doctor *d);
+/* doctor-groups.c */
+void check_group_protection(Doctor *d);
 /* doctor-thin.c */
 void check_thin_nodes(Doctor *d);
 

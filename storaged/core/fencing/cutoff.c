@@ -14,6 +14,9 @@
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
 #include "core/job/each.h"
+#include "core/storage/vg-nodes.h"
+#include "core/volume/held.h"
+#include "wire/guest.h"
 
 static const StorageConfig *find_storage(const Cutoff *x)
 {
@@ -204,6 +207,22 @@ static int save_row(const Cutoff *x, const char *method, const char *proof, json
 
 /* --- cutting off */
 
+/* Whether a reservation can't harm the node: no storage on these LUNs lists it, and it holds none of their volumes. */
+static bool is_bystander(const Cutoff *x, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        const char *vg = storage_get_volume_group(find_storage(x));
+
+        if (!vg || vg_is_used_on(job_get_core(x->job)->config, vg, node) ||
+            job_held_or_damaged(x->job, node, &held, &ignored) < 0)
+                return false;
+        VEC_EACH (volid, &held)
+                if (volid_is_on(*volid, x->storage))
+                        return false;
+        return true;
+}
+
 static int register_other(Job *j, size_t i, void *data, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -212,7 +231,7 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
 
         x.job = j;
         if (!stays(&x, node) || !roster_is_online(job_get_core(j), node) ||
-            act(&x, node, "fence-register", NULL, NULL, &why) >= 0)
+            act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
                 return 0;
         return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
                          node, *roster_get_text(x.roster, node, "boot") ? "" : " (upgrade it first)", why.text);

@@ -146,10 +146,10 @@ static int check_other_user(Job *j, const Inventory *all, const Guest *user, con
                          volid, user->id, user->node);
 }
 
-int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)
+static int check_activators(Job *j, const char *storage, bool with_others, struct storaged_error *err)
 {
-        const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage, .with_others = true,
-                                       .trusts_configs = true };
+        const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage,
+                                       .with_others = with_others, .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
 
@@ -159,4 +159,14 @@ int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *er
                                 r = g->owner == GUEST_NONE ? check_other_user(j, &guests, g, n->volid, err)
                                                            : check_activator(j, g, n, err);
         return r;
+}
+
+int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)
+{
+        return check_activators(j, storage, true, err);
+}
+
+int job_check_guests_activate(Job *j, const char *storage, struct storaged_error *err)
+{
+        return check_activators(j, storage, false, err);
 }

@@ -46,6 +46,8 @@ int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_int
 int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_error *err);
 /* -EBUSY if a guest would not start unless its host activated a volume of that storage at boot. */
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err);
+/* The same, but mounts and other processes don't count. */
+int job_check_guests_activate(Job *j, const char *storage, struct storaged_error *err);
 
 /* in-use-volume.c: CoreEvents.check_in_use, which is called before the operation's lock is taken, and again under it.
  */

@@ -10,6 +10,7 @@ static const struct {
         { "cephcreatepool", "pool" },  { "lunremove", "lun" }, { "lunresize", "lun" }, { "lunsetup", "storage" },
         { "lunsetupundo", "storage" }, { "vgconvert", "vg" },  { "vgcreate", "vg" },   { "vgdestroy", "vg" },
         { "vgextend", "vg" },          { "vgreduce", "vg" },   { "vgstart", "vg" },    { "vgaccept", "vg" },
+        { "vgprotect", "vg" },
 };
 
 static json_object *object_new(const char *type, const char *id)

@@ -354,6 +354,25 @@ static int reload(Job *j, json_object *args, json_object **ret, struct storaged_
 
 const MemberCommand command_reload = { "clusterreload", .has_task = true, .is_change = true, .run = reload };
 
+/* Explains a refusal of Corosync, which only says CS_ERR_INVALID_PARAM. */
+static int check_voters(const Core *c, uint64_t expected, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf others = STRBUF_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        const uint64_t votes = membership_count_votes(c->members, true);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && !m->is_local)
+                        strbuf_addf(&others, "%s%s", others.len > 0 ? ", " : "", m->name);
+        if (votes <= expected || others.len == 0)
+                return 0;
+        return error_set(err, -EBUSY,
+                         "%u votes are present, because Corosync also runs on %s: to go on without a node, run "
+                         "`systemctl stop corosync` there first",
+                         (unsigned) votes, others.data);
+}
+
 static int set_expected(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *votes = json_get_string(args, "expected");
@@ -365,12 +384,14 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
                 r = error_set(err, -EBUSY,
                               "with a quorum, HA would start the guests of the missing nodes here, and they may still "
                               "run there: switch those nodes off, and add --force");
-        if (r >= 0)
-                r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL,
-                            err);
-        if (r >= 0)
-                log_warning("the expected votes were set to %s by hand", votes);
-        return r;
+        if (r < 0)
+                return r;
+        r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
+        if (r < 0)
+                return check_voters(job_get_core(j), coroconf_get_number(args, "expected", 0), err) ?: r;
+        membership_note_lowered_votes(job_get_core(j)->members);
+        log_warning("the expected votes were set to %s by hand", votes);
+        return 0;
 }
 
 const MemberCommand command_expected = { "expected", .is_change = true, .run = set_expected };

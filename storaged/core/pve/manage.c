@@ -2,7 +2,7 @@
 /*
  *   manage:    check all nodes → prepare their LVM → check their guests' volumes → set the switch → each node takes
  *              leases and deactivates
- *   unmanage:  clear the switch → each node drops its leases
+ *   unmanage:  clear LVM's activation-skip flags → clear the switch → each node drops its leases
  *
  * The switch comes first, so that no guest starts in the old way while the nodes work. Each step does only what is
  * missing, so the command finishes what an interrupted one has left.
@@ -26,6 +26,7 @@
 typedef struct Manage {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_forced;
+        const ManageHooks *hooks;
 } Manage;
 
 static const StorageConfig *find(const Core *c, const char *storage, struct storaged_error *err)
@@ -205,6 +206,8 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
                 r = prepare(j, m, err);
         if (r >= 0 && m->is_managed)
                 r = check_guests(j, m, err);
+        if (r >= 0 && !m->is_managed)
+                r = m->hooks->before_unmanage(j, m->storage, m->is_forced, err);
         if (r >= 0)
                 r = job_check_stop(j, err);
         if (r < 0)
@@ -215,6 +218,8 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
                 return r;
         (void) fault_point("manage.switched");
         job_log(j, "storage '%s' is %s", m->storage, m->is_managed ? "managed" : "not managed");
+        if (m->is_managed)
+                m->hooks->after_manage(j, config_find(job_get_core(j)->config, m->storage));
         r = m->is_managed ? 0 : warn_of_locks(j, m, err);
         return r < 0 ? r : job_manage_settle(j, m->storage, m->is_managed, err);
 }
@@ -243,7 +248,7 @@ void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
-        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced };
+        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced, .hooks = call->hooks };
         (void) snprintf(m->storage, sizeof(m->storage), "%s", call->storage);
         spec.data = m;
         job_begin(c, &spec, fn, userdata);

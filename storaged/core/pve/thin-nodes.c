@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/macro.h"
+#include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
 #include "core/pve/host.h"
@@ -57,6 +58,31 @@ int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *
         return r;
 }
 
+const char *thin_describe_vote_risk(const Core *c, const StorageConfig *s)
+{
+        if (!s || !s->is_shared || !membership_has_vital_node(c->members))
+                return NULL;
+        if (!membership_get_split_option(c->members))
+                return "the loss or reboot of one node ends the quorum, so thin disks stop growing and their guests "
+                       "pause";
+        if (s->nodes.n == 1)
+                return NULL;
+        return "if one node is lost without a clean shutdown, the others have no majority, so thin disks stop growing "
+               "and their guests pause";
+}
+
+static int warn_of_votes(const Core *c, Defining *d)
+{
+        const char *risk = thin_describe_vote_risk(c, d->storage);
+        AUTO(freep) char *text = NULL;
+
+        if (!risk)
+                return 0;
+        if (str_printf(&text, "storage '%s': %s: %s", d->id, risk, THIN_VOTE_REMEDY) < 0)
+                return -ENOMEM;
+        return strlist_adds(&d->warnings, text);
+}
+
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -64,6 +90,8 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
 
         if (!storage_is_thin(d->storage) || !(pairs_get(d->given, "thin") || pairs_get(d->given, "nodes")))
                 return 0;
+        if (warn_of_votes(job_get_core(j), d) < 0)
+                return error_oom(err);
         r = !d->is_new && pve_is_host(job_get_core(j)) ? job_managed_get(j, d->id, err) : 1;
         if (r <= 0)
                 return r

@@ -10,3 +10,7 @@ int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct st
 int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *err);
 /* For CoreEvents. */
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err);
+
+#define THIN_VOTE_REMEDY "add a node or a quorum device"
+/* Says how the loss of one node would stop the growth of the storage's thin disks; NULL if it would not. */
+const char *thin_describe_vote_risk(const Core *c, const StorageConfig *s);

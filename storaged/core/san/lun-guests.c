@@ -33,7 +33,7 @@ static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lu
         const char *wwid = json_get_string(lun, "wwid") ?: "";
         char path[2 * WWID_SIZE], *partition;
 
-        if (change == LUN_TAKEN && luns_is_volume(lun, n->volid))
+        if (change != LUN_RENAMED && luns_is_volume(lun, n->volid))
                 return true;
         if (!n->path || !str_skip(n->path, "/dev/"))
                 return false;
@@ -49,7 +49,7 @@ static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lu
 
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err)
 {
-        const InventoryQuery query = { INVENTORY_ALL, .trusts_configs = change == LUN_RENAMED };
+        const InventoryQuery query = { INVENTORY_ALL, .trusts_configs = change != LUN_TAKEN };
         AUTO(inventory_deinit) Inventory v = { 0 };
         int r = lun ? job_inventory(j, &query, &v, err) : 0;
 

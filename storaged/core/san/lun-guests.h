@@ -4,8 +4,9 @@
 #include "core/job/job.h"
 
 enum lun_change {
-        LUN_TAKEN,   /* it is overwritten or removed */
-        LUN_RENAMED, /* its map gets another name */
+        LUN_TAKEN,         /* it is overwritten or removed */
+        LUN_TAKEN_BY_SOME, /* the same, but not all nodes have to answer */
+        LUN_RENAMED,       /* its map gets another name */
 };
 
 /* -EBUSY if the change would take a disk from a guest. `lun`: a row of job_luns(), or NULL. */

@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A LUN grew on the array. All nodes read the sizes of all paths again. Only if every path of every node is up and
- * reports the same size are the maps resized, and only if all maps were resized is the physical volume, once. Nothing
+ * A LUN grew on the array. All nodes read the sizes of their working paths again. Only if all of those
+ * report the same size are the maps resized, and only if all maps were resized is the physical volume, once. Nothing
  * uses the new space before, so a failure at any point leaves a LUN that works as before; the same command resumes.
  */
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/macro.h"
 #include "core/config/traits.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun-job.h"
+#include "core/storage/vg-nodes.h"
 #include "core/san/vg.h"
 #include "wire/json-rows.h"
 
-/* Every node that sees the LUN takes part; no node may be unknown. */
+/* Every node that sees the LUN takes part; no node that may use it may be unknown. */
 static int find_nodes(json_object *matrix, json_object *lun, StrList *ret, struct storaged_error *err)
 {
         json_object *nodes = json_get(matrix, "nodes");
@@ -82,6 +83,9 @@ static int resize_maps(Job *j, const LunJob *l, const StrList *nodes, uint64_t s
 
         (void) snprintf(text, sizeof(text), "%" PRIu64, size);
         r = lun_job_act(j, l, &a, &answers, err);
+        VEC_EACH (one, &answers)
+                if (json_get_uint(one->data, "parked", 0) > 0)
+                        job_log(j, "node %s: its failed paths return to the map when they work again", one->node);
         if (r >= 0)
                 job_log(j, "all maps have %" PRIu64 " bytes", size);
         return r;
@@ -96,12 +100,45 @@ static bool has_group_of_storage(const Core *c, json_object *lun)
         return false;
 }
 
-/* Once, here: all nodes share the metadata. */
-static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_error *err)
+/* Appends the nodes that don't use the LUN's group, and can't resize its map now. */
+static int list_unable_bystanders(const Core *c, json_object *matrix, json_object *lun, StrList *ret,
+                                  struct storaged_error *err)
 {
-        const char *vg = json_get_string(lun, "vg"), *device = json_get_string(lun, "device");
-        const struct storaged_pair args[] = { { "vgname", vg }, { "device", device } };
-        const ActionCall call = { .type = "lvm", .action = "pv-resize", .args = args, .n_args = 2, .user = l->user };
+        const char *vg = json_get_string(lun, "vg");
+
+        if (!vg || !has_group_of_storage(c, lun))
+                return 0;
+        JSON_EACH (node, json_get(matrix, "nodes")) {
+                const char *name = json_get_string(node, "node");
+                const bool has_path = json_get_uint(json_get(json_get(lun, "nodes"), name), "n_active", 0) > 0;
+
+                if (!vg_is_used_on(c->config, vg, name) && (!has_path || json_get(node, "doubt")) &&
+                    strlist_adds(ret, name) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* This node if it uses the group, else the first of `nodes` that does. */
+static const char *pick_writer(const Core *c, const char *vg, const StrList *nodes)
+{
+        if (strlist_has(nodes, c->node) && vg_is_used_on(c->config, vg, c->node))
+                return c->node;
+        VEC_EACH (node, nodes)
+                if (vg_is_used_on(c->config, vg, *node))
+                        return *node;
+        return nodes->items[0];
+}
+
+/* On one node: all nodes share the metadata. */
+static int resize_pv(Job *j, const LunJob *l, json_object *lun, const StrList *nodes, struct storaged_error *err)
+{
+        const char *vg = json_get_string(lun, "vg");
+        const char *node = pick_writer(job_get_core(j), vg ?: "", nodes);
+        const char *device = json_get_string(json_get(json_get(lun, "nodes"), node), "device");
+        const JobAction action = { "lvm", "pv-resize", node, .user = l->user,
+                                   .args = { { "vgname", vg }, { "device", device } } };
+        AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(vg_unlock) VgLocks locks = { 0 };
         int r;
 
@@ -111,7 +148,7 @@ static int resize_pv(Job *j, const LunJob *l, json_object *lun, struct storaged_
         if (r < 0)
                 return r;
         job_log(j, "physical volume %s of volume group %s", device, vg);
-        return job_act_here(j, &call, NULL, err);
+        return job_act(j, &action, &answers, err);
 }
 
 /* What is left to the administrator. We don't change partition tables. */
@@ -150,16 +187,17 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
 
         job_plan(j, (const char *const[]) { "rescan", "map", "pv", NULL });
         r = lun_job_read(j, l, &matrix, &lun, err) ?: job_list_absent(j, &absent, err);
+        if (r >= 0)
+                r = list_unable_bystanders(job_get_core(j), matrix, lun, &absent, err);
         luns_drop_nodes(matrix, &absent);
         if (r >= 0)
                 r = find_nodes(matrix, lun, &nodes, err);
         if (r < 0)
                 return r;
-        if (!lun)
+        if (nodes.n == 0)
                 return error_set(err, -ENOENT, "no node sees LUN %s; find new LUNs with pvesm lun scan", l->wwid);
         if (json_get(lun, "held"))
                 return error_set(err, -EBUSY, "LUN %s is being removed; see pvesm lun show %s", l->wwid, l->wwid);
-        assert(nodes.n > 0); /* none would mean all */
         old = json_get_uint(lun, "size", 0);
         r = rescan(j, l, &nodes, old, &size, err);
         if (r < 0)
@@ -169,7 +207,7 @@ static int resize_run(Job *j, LunJob *l, json_object **ret, struct storaged_erro
         if (r < 0)
                 return r;
         job_reach(j, "pv");
-        r = resize_pv(j, l, lun, &why);
+        r = resize_pv(j, l, lun, &nodes, &why);
         if (r < 0)
                 return error_set(err, r,
                                  "LUN %s has %" PRIu64

@@ -8,6 +8,7 @@
 #include "core/san/lun-guests.h"
 #include "core/san/lun.h"
 #include "core/san/setup.h"
+#include "core/storage/vg-nodes.h"
 #include "core/san/vg.h"
 #include "core/storage/action.h"
 #include "core/storage/dry-run-result.h"
@@ -21,6 +22,11 @@ int setup_get_pairs(json_object *plan, Pairs *ret)
                 if (r >= 0 && value)
                         r = pairs_add(ret, key, json_object_get_string(value));
         return r < 0 ? r : pairs_add(ret, "shared", "1"); /* also on a single node, which others may join */
+}
+
+const char *setup_get_nodes(json_object *plan)
+{
+        return json_get_string(json_get(plan, "properties"), "nodes");
 }
 
 int setup_check_storage(const Core *c, json_object *plan, struct storaged_error *err)
@@ -53,13 +59,14 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
 }
 
 /* Checks the matrix as if it listed only this node. */
-static int check_node(json_object *plan, json_object *matrix, json_object *node, json_object *verdict)
+static int check_node(json_object *plan, const StrList *bystanders, json_object *matrix, json_object *node,
+                      json_object *verdict)
 {
         static const char *const shown[] = { "n_paths", "n_active", "size", NULL };
         const VgLunNeeds needs = { json_get_string(plan, "wipe"), (uint32_t) json_get_uint(plan, "paths", 0),
-                                   .will_allow = true };
+                                   .will_allow = true, .bystanders = bystanders };
         const char *name = json_get_string(node, "node"), *wwid = json_get_string(plan, "wwid");
-        json_object *row = dry_run_result_get_node(verdict, name);
+        json_object *row;
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
         AUTO_JSON *part = json_object_new_object();
 
@@ -67,12 +74,16 @@ static int check_node(json_object *plan, json_object *matrix, json_object *node,
             json_push(json_ensure(part, "nodes", json_object_new_array), json_object_get(node)) < 0 ||
             vg_check_lun(part, wwid, &needs, NULL, &reasons) < 0)
                 return -ENOMEM;
+        if (reasons.len == 0 && strlist_has(bystanders, name))
+                return 0;
+        row = dry_run_result_get_node(verdict, name);
         if (reasons.len > 0)
                 dry_run_result_refuse_node(row, reasons.data, NULL);
         return json_copy_members(row, json_get(json_get(luns_find_in(matrix, wwid), "nodes"), name), shown);
 }
 
-static int check_lun(Job *j, json_object *plan, json_object *verdict, struct storaged_error *err)
+static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
+                     struct storaged_error *err)
 {
         const char *wwid = json_get_string(plan, "wwid");
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -90,12 +101,13 @@ static int check_lun(Job *j, json_object *plan, json_object *verdict, struct sto
         if (r >= 0 && job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; r >= 0 && (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
-                if (check_node(plan, matrix, node, verdict) < 0)
+                if (check_node(plan, bystanders, matrix, node, verdict) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         return r;
 }
 
-static int check_locking(Job *j, json_object *plan, json_object *verdict, struct storaged_error *err)
+static int check_locking(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
+                         struct storaged_error *err)
 {
         const char *vg = json_get_string(plan, "vgname");
         JobAction action = { .type = "lvm",
@@ -110,6 +122,8 @@ static int check_locking(Job *j, json_object *plan, json_object *verdict, struct
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
 
+                if (strlist_has(bystanders, a->node))
+                        continue;
                 if (a->err.code < 0)
                         dry_run_result_refuse_node(dry_run_result_get_node(verdict, a->node), a->err.text, NULL);
                 if (json_get_bool(a->data, "exists", false))
@@ -121,16 +135,20 @@ static int check_locking(Job *j, json_object *plan, json_object *verdict, struct
 static int check_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
         AUTO_JSON *verdict = dry_run_result_new();
         int r;
 
         if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = check_fields(j, plan, verdict, err);
+        if (r >= 0)
+                r = vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan),
+                                       &bystanders, err);
         if (r >= 0 && !dry_run_result_has_errors(verdict))
-                r = check_lun(j, plan, verdict, err);
+                r = check_lun(j, plan, &bystanders, verdict, err);
         if (r >= 0 && !dry_run_result_has_errors(verdict))
-                r = check_locking(j, plan, verdict, err);
+                r = check_locking(j, plan, &bystanders, verdict, err);
         if (r < 0)
                 return r;
         if (!dry_run_result_has_errors(verdict) &&

@@ -19,6 +19,7 @@
 #include "core/job/record.h"
 #include "core/san/lun-cluster.h"
 #include "core/san/lun.h"
+#include "core/storage/vg-nodes.h"
 #include "core/san/vg.h"
 #include "core/storage/action.h"
 #include "core/storage/definition.h"
@@ -106,24 +107,51 @@ void setup_list(Core *c, reply_fn fn, void *userdata)
 
 /* --- the volume group */
 
-static int read_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+/* The nodes of the new storage. The first is asked about the group: this node, if it is one of them. */
+static int list_users(const Core *c, json_object *plan, StrList *ret, struct storaged_error *err)
 {
-        const struct storaged_pair args[] = { { "vgname", vg_of(plan) } };
+        AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
+        int r = vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err);
 
-        return job_act_here(j, &(ActionCall) { .type = "lvm", .action = "vg-info", .args = args, .n_args = 1 }, ret,
-                            err);
+        if (r >= 0)
+                r = vg_list_other_members(c, &bystanders, ret, err);
+        if (r >= 0 && ret->n == 0 && strlist_adds(ret, c->node) < 0) /* they have left the cluster */
+                return error_oom(err);
+        return r;
 }
 
-/* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if this node can't tell. */
-static int find_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+static int read_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
 {
-        const char *wwid = json_get_string(plan, "wwid"), *node = job_get_core(j)->node;
-        AUTO_JSON *matrix = NULL;
-        json_object *lun;
-        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+        JobAction a = {
+                .type = "lvm", .action = "vg-info", .is_question = true, .args = { { "vgname", vg_of(plan) } }
+        };
+        AUTO(strlist_deinit) StrList users = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = list_users(job_get_core(j), plan, &users, err);
 
         if (r < 0)
                 return r;
+        a.node = users.items[0];
+        r = job_act(j, &a, &answers, err);
+        if (r >= 0)
+                *ret = json_object_get(answers.items[0].data);
+        return r;
+}
+
+/* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if the first node can't tell. */
+static int find_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        const char *wwid = json_get_string(plan, "wwid"), *node;
+        AUTO(strlist_deinit) StrList users = STRLIST_INIT;
+        AUTO_JSON *matrix = NULL;
+        json_object *lun;
+        int r = list_users(job_get_core(j), plan, &users, err);
+
+        if (r >= 0)
+                r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+        if (r < 0)
+                return r;
+        node = users.items[0];
         lun = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
         if (!lun || str_eq(json_get_string(lun, "content"), "unknown"))
                 return error_set(err, -ENODEV, "node %s can't read LUN %s: check its paths", node, wwid);
@@ -150,6 +178,7 @@ static int check_lun(Job *j, Setup *s, struct storaged_error *err)
                         .vg = vg_of(s->plan),
                         .wwid = json_get_string(s->plan, "wwid"),
                         .locking = json_get_string(s->plan, "locking"),
+                        .nodes = setup_get_nodes(s->plan),
                         .wipe = json_object_get_string(wipe),
                         .n_paths = (uint32_t) json_get_uint(s->plan, "paths", 0) };
         int r = setup_check_storage(job_get_core(j), s->plan, err);
@@ -192,7 +221,9 @@ static int start_locks(Job *j, void *data, struct storaged_error *err)
 {
         Setup *s = data;
         int r = s->vg ? job_vg_start_new(j, s->vg, err)
-                      : job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(s->plan) }, err);
+                      : job_vg(j,
+                               &(VgCall) { .work = VG_START, .vg = vg_of(s->plan), .nodes = setup_get_nodes(s->plan) },
+                               err);
 
         end_creation(j, s);
         return r;
@@ -221,9 +252,9 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
         /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
          */
         if (!str_eq(json_get_string(plan, "step"), "storage") &&
-            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan) }, err) < 0)
+            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err) < 0)
                 job_log(j, "%s", err->text);
-        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan) }, err);
+        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err);
         luns_touch(job_get_core(j), "all");
         return r;
 }

@@ -31,3 +31,5 @@ void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
 int setup_get_pairs(json_object *plan, Pairs *ret);
 /* Fails if storage.cfg would not take the storage. */
 int setup_check_storage(const Core *c, json_object *plan, struct storaged_error *err);
+/* The nodes of the storage, with commas; NULL: all. */
+const char *setup_get_nodes(json_object *plan);

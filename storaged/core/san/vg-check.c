@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a volume group may use a LUN: all nodes must see the same WWID and size over all paths, with nothing on it
+ * Whether a volume group may use a LUN: its nodes must see the same WWID and size over enough paths, with nothing on it
  * and nobody using it. All reasons against it are reported at once. Pure: it reads the inventory of all nodes.
  */
 #include "base/str.h"
@@ -14,6 +14,7 @@ typedef struct Check {
         uint32_t n_paths;
         const char *wipe;
         bool will_allow;
+        const StrList *bystanders;
         bool *is_open;
         StrBuf *reasons;
 } Check;
@@ -85,6 +86,17 @@ static void check_missing_map(const Check *c, json_object *member, json_object *
                     "has no multipath map for it after `lun allow`: check its blacklist and `pvesm lun multipath`");
 }
 
+static bool is_bystander(const Check *c, const char *node)
+{
+        return c->bystanders && strlist_has(c->bystanders, node);
+}
+
+static bool only_lacks_paths(json_object *lun)
+{
+        return str_eq(json_get_string(lun, "state"), "degraded") && !json_get(lun, "read_only") &&
+               json_get_uint(lun, "n_active", 0) < json_get_uint(lun, "n_paths", 0);
+}
+
 static void check_node(const Check *c, json_object *member, json_object *lun)
 {
         const char *node = json_get_string(member, "node");
@@ -99,7 +111,7 @@ static void check_node(const Check *c, json_object *member, json_object *lun)
                 add(c, node, "has %u of %u paths", n_active, c->n_paths);
         else if (str_eq(state, "nomap"))
                 check_missing_map(c, member, lun);
-        else if (state && !str_eq(state, "ok"))
+        else if (state && !str_eq(state, "ok") && !only_lacks_paths(lun))
                 add(c, node, "reports it as %s%s%s", state, reason ? ": " : "", reason ? reason : "");
         if (!json_get_string(lun, "device"))
                 add(c, node, "has no device for it");
@@ -116,7 +128,8 @@ static void find_best(json_object *by_node, Check *c)
                 uint32_t n = (uint32_t) json_get_uint(lun, "n_paths", 0);
                 uint64_t size = json_get_uint(lun, "size", 0);
 
-                (void) name;
+                if (is_bystander(c, name))
+                        continue;
                 most = n > most ? n : most;
                 c->size = size > c->size ? size : c->size;
         }
@@ -130,6 +143,7 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
         Check c = { .n_paths = needs->n_paths,
                     .wipe = needs->wipe,
                     .will_allow = needs->will_allow,
+                    .bystanders = needs->bystanders,
                     .is_open = ret_is_open,
                     .reasons = reasons };
 
@@ -146,7 +160,9 @@ int vg_check_lun(json_object *matrix, const char *wwid, const VgLunNeeds *needs,
 
                 if (!name)
                         continue;
-                if (error)
+                if (is_bystander(&c, name))
+                        check_use(&c, name, json_get(by_node, name));
+                else if (error)
                         add(&c, name, "can't be checked: %s (start that node, or fence it)", error);
                 else if (!json_get(by_node, name))
                         add(&c, name, "does not see it");

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Volume groups across the cluster: made on a LUN that every node sees, extended, reduced, removed, converted. Each is
- * a task that checks on all nodes before it changes anything on one.
+ * Volume groups across the cluster: made on a LUN that all their nodes see, extended, reduced, removed, converted. Each
+ * is a task that checks on those nodes before it changes anything on one.
  */
 #include "base/clock.h"
 #include "base/vec.h"
 #include "core/job/job.h"
 #include "wire/vg-record.h"
 
-enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START, VG_ACCEPT };
+enum vg_work { VG_CREATE = 0, VG_EXTEND, VG_REDUCE, VG_DESTROY, VG_CONVERT, VG_START, VG_ACCEPT, VG_PROTECT };
 
 typedef struct VgCall {
         enum vg_work work;
@@ -17,7 +17,9 @@ typedef struct VgCall {
         const char *wwid;    /* create, extend, reduce; accept: several with commas, or NULL */
         const char *locking; /* "sanlock", "dlm", "none"; NULL: create uses what the nodes have */
         const char *wipe;    /* the signature that may be wiped; NULL: none may */
-        uint32_t n_paths;    /* that each node must have; 0: as many as the node with the most */
+        uint32_t n_paths;    /* that each node must have; 0: for create the most that a node has, else 1 */
+        const char *nodes;   /* that use the group, with commas; NULL: those of its storages, or all */
+        bool is_off;         /* protect: undo it */
         const char *user;
 } VgCall;
 
@@ -28,7 +30,7 @@ void vg_query(Core *c, const char *vg, reply_fn fn, void *userdata);
 
 /* --- for jobs */
 
-/* The work as a part of a job that has the lock VG_LOCK_NAME. */
+/* The work as a part of a job that has the lock VG_LOCK_NAME, which only VG_PROTECT can do without. */
 int job_vg(Job *j, const VgCall *call, struct storaged_error *err);
 
 /* VG_CREATE in its three parts, for such a job that keeps a journal. Call luns_touch() afterwards. */
@@ -64,7 +66,8 @@ void vg_unlock(VgLocks *locks);
 typedef struct VgLunNeeds {
         const char *wipe; /* as in VgCall */
         uint32_t n_paths;
-        bool will_allow; /* a missing multipath map is no reason, because the LUN will be allowed first */
+        bool will_allow;           /* a missing multipath map is no reason, because the LUN will be allowed first */
+        const StrList *bystanders; /* nodes that need not answer or see the LUN, but must not use it; or NULL */
 } VgLunNeeds;
 
 /*

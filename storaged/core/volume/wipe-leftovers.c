@@ -8,7 +8,6 @@
 
 #include "base/log.h"
 #include "base/macro.h"
-#include "cluster/membership.h"
 #include "core/storage/storage.h"
 #include "core/volume/lock.h"
 #include "wire/json-build.h"
@@ -80,9 +79,6 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
         r = job_lock_volume(j, id, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &lock, err);
         if (r < 0)
                 return r;
-        /* Both sides of a split of two nodes can be quorate, so an unattended change needs more than the lock. */
-        if (!membership_is_majority(c->members))
-                return 0;
         r = act(j, id, "reap", names, (StorageCall) { .timeout_usec = WIPE_REAP_TIMEOUT_USEC, .userdata = lock }, NULL,
                 err);
         storage_touch(c, id);

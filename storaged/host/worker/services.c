@@ -259,6 +259,28 @@ static int service_may_commit(void *handle, struct storaged_error *err)
         return judge_answer(answer.data, answer.len, err);
 }
 
+/* Works for a cancelled call, too, because it has to clean up. */
+static int service_may_change_group(void *handle, const char *group, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf answer = STRBUF_INIT;
+        AUTO_JSON *question = json_object_new_object();
+        Services *s = handle;
+        const char *text;
+        int r;
+
+        if (s->socket < 0)
+                return 0;
+        if (json_add_string(question, "group", group) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        text = json_text(question);
+        r = frame_send(s->socket, FRAME_ASK, s->call, text, strlen(text), -1);
+        if (r >= 0)
+                r = receive_answer(s, &answer);
+        if (r < 0)
+                return error_set(err, r, "storaged did not confirm that the lock still holds: %s", strerror(-r));
+        return judge_answer(answer.data, answer.len, err);
+}
+
 /* A program that a plugin runs: the plugin gets its output, and we decide whether it may continue. */
 typedef struct ServiceRun {
         Services *services;
@@ -424,6 +446,7 @@ void services_init(Services *s, int socket, int log_level, uint32_t naming)
                         .stream_open = service_stream_open,
                         .stream_receive = service_stream_receive,
                         .get_rate = service_get_rate,
+                        .may_change_group = service_may_change_group,
                 },
                 .socket = socket,
                 .log_level = log_level,

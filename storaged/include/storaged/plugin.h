@@ -170,6 +170,11 @@ struct storaged_host {
                               struct storaged_error *err);
         /* The call's bandwidth limit in bytes a second, for a program that paces itself; 0: none. */
         uint64_t (*get_rate)(void *handle);
+        /*
+         * Checks that no other part of a split cluster can change the metadata of this shared volume group. -EROFS:
+         * another part may; `err` names the missing node and the remedy.
+         */
+        int (*may_change_group)(void *handle, const char *group, struct storaged_error *err);
         /* append only */
 };
 

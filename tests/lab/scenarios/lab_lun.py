@@ -157,22 +157,18 @@ while usable() != 4:
             self.assertEqual(self.must(n, f"blockdev --getsize64 {san.device(number)}"), str(128 << 20))
         self.assertEqual(self.row(wwid)["state"], "ok")
 
-    def test_resize_with_a_path_down_changes_nothing(self):
+    def test_a_path_that_is_down_in_a_resize_returns_later(self):
         number, wwid = self.new_lun(64)
         self.fault("lun-resize", number, 128)
         self.fault("path-down", 2, net.FABRIC_B)
         self.addCleanup(self.fault, "path-up", 2, net.FABRIC_B)
         wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 2, "two paths to be down on n2", 90)
-        status, said = self.on(1, f"pvesm lun resize {wwid} 2>&1", timeout=120)
-        self.assertNotEqual(status, 0)
-        self.assertRegex(said, "node n2.*all paths must be up")
-        for n in NODES:
-            self.assertEqual(self.must(n, f"blockdev --getsize64 {san.device(number)}"), str(64 << 20))
-        self.fault("path-up", 2, net.FABRIC_B)
-        wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 4, "the paths to be back", 90)
-        self.must(1, f"pvesm lun resize {wwid}")
+        self.must(1, f"pvesm lun resize {wwid}", timeout=120)
         for n in NODES:
             self.assertEqual(self.must(n, f"blockdev --getsize64 {san.device(number)}"), str(128 << 20))
+        self.fault("path-up", 2, net.FABRIC_B)
+        wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 4, "the paths to be back", 90)
+        self.assertEqual(self.row(wwid, "--fresh")["state"], "ok")
 
     def test_resize_with_a_path_that_is_late_changes_nothing(self):
         number, wwid = self.new_lun(64)
@@ -205,11 +201,9 @@ while usable() != 4:
         self.fault("path-down", 2, net.FABRIC_B)
         self.addCleanup(self.fault, "path-up", 2, net.FABRIC_B)
         wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 2, "two paths to be down on n2", 90)
-        self.assertNotEqual(self.on(1, f"pvesm lun resize {wwid}", timeout=120)[0], 0)
-        self.assertEqual(size(1), before, "the group grew before every path of every node had the new size")
+        self.must(2, f"pvesm lun resize {wwid}", timeout=120)
         self.fault("path-up", 2, net.FABRIC_B)
         wait_until(lambda: self.row(wwid)["nodes"]["n2"]["n_active"] == 4, "the paths to be back", 90)
-        self.must(2, f"pvesm lun resize {wwid}", timeout=120)
         for n in NODES:
             self.assertEqual(size(n), before + (64 << 20), f"as node {n} sees it")
         self.assertEqual(self.must(1, "lvs --noheadings -o lv_name vgrow"), "keep")

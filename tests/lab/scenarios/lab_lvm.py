@@ -149,7 +149,7 @@ class Lvm(LvmWords, Moves, LabCase):
         self.convert_during_a_start(volume)
         for n in NODES:
             self.must(n, "test -d /sys/kernel/dlm/lvm_two")
-        self.assertEqual(self.on(2, f"lvchange -aey two/{volume.split(':')[1]}", timeout=60)[0], 5, "LVM itself, now")
+        self.assertEqual(self.on(2, f"lvchange -aey -K two/{volume.split(':')[1]}", timeout=60)[0], 5, "LVM itself, now")
         self.assertNotIn("VG_NOT_SHARED", self.must(2, "pvesm health two || true", timeout=60))
         self.must(1, f"pvesm deactivate {volume} && pvesm free {volume} && pvesm remove two && pvesm lun destroy-vg two", timeout=240)
         self.tell("during", "a group without locks: leases kept node 2 out, and doctor said what they are worth; after vg convert LVM itself refuses")

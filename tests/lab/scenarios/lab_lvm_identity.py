@@ -42,7 +42,7 @@ class Identity(LvmWords, LabCase):
     def hold_open(self, n, volume, lun=None):
         """As a guest that was started without storaged; gives its process id."""
         path = "/dev/" + volume.replace(":", "/")
-        self.must(n, f"lvchange -ay --devices {san.device(lun)} {path}" if lun else f"test -e {path} || lvchange -ay {path}")
+        self.must(n, f"lvchange -ay -K --devices {san.device(lun)} {path}" if lun else f"test -e {path} || lvchange -ay -K {path}")
         pid = self.must(n, f"exec 3<> {path}; setsid sleep 1000 > /dev/null 2>&1 < /dev/null & echo $!")
         self.addCleanup(self.on, n, f"kill {pid}")
         return pid
@@ -119,7 +119,7 @@ class Identity(LvmWords, LabCase):
         self.outage(san.wwid(SNAPSHOT), "a copy")
         self.assertEqual([self.day(n) for n in NODES], ["friday", "friday"])
         self.assertEqual((self.lun(OURS)["storages"], self.lun(SNAPSHOT)["storages"]), (["ibm"], []))
-        self.must(2, f"lvchange -ay --devices {san.device(SNAPSHOT)} ibm/vm-101-disk-1")  # as the host may do at boot
+        self.must(2, f"lvchange -ay -K --devices {san.device(SNAPSHOT)} ibm/vm-101-disk-1")  # as the host may do at boot
         self.hold_open(2, IDLE)
         self.refused(2, f"pvesm activate {IDLE}", "not its group's")
         self.doCleanups()

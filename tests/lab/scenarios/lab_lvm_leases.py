@@ -37,12 +37,13 @@ class Leases(FenceWords, LabCase):
         self.assertIn("shared 1", self.must(1, "pvesm add lvm ibm --vgname ibm && cat /etc/pve/storage.cfg", timeout=120))
         wait_until(lambda: len(set(self.keys())) == 3, "a key of each node", 120, 1)
 
-    def test_2_a_second_node_is_refused_but_lvchange_is_not(self):
+    def test_2_a_second_node_is_refused_and_lvm_skips_the_disk(self):
         volume = self.alloc(1, 100)
         self.must(1, "grep vm-100-disk-0 /etc/lvm/backup/ibm")
         self.must(1, f"pvesm activate {volume}", timeout=120)
         self.refused(2, f"pvesm activate {volume}", "is active on node 'n1'")
-        self.must(2, "lvchange -ay ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
+        self.must(2, "vgchange -ay ibm && lvchange -ay ibm/vm-100-disk-0 && test ! -e /dev/ibm/vm-100-disk-0", timeout=120)
+        self.must(2, "lvchange -ay -K ibm/vm-100-disk-0 && test -b /dev/ibm/vm-100-disk-0 && lvchange -an ibm/vm-100-disk-0", timeout=120)
 
     def test_2_autoactivation_stays_while_a_script_relies_on_it(self):
         self.must(2, """vgchange -y --setautoactivation y ibm && lvcreate -y -L 4m -n vm-160-disk-0 ibm &&

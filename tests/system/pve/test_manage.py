@@ -243,6 +243,21 @@ class Groups(Pve):
         env = dict(os.environ, LVM_SYSTEM_DIR=self.root + "/etc/lvm")
         return run(*self.lockd.argv("lvm"), "config", "--typeconfig", "full", "global/use_lvmlockd", env=env).out == "use_lvmlockd=1\n"
 
+    def test_disks_have_the_skip_flag_only_while_the_storage_is_managed(self):
+        def is_flagged():
+            return "skip" in self.lockd.lvm("lvs", "--noheadings", "-o", "lv_skip_activation", "plain")
+        record = pathlib.Path(self.root, "etc/pve/priv/storaged/activation-skip/plain")
+        self.lockd.group("plain", locks="none")
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-100-disk-0", "plain")
+        install_plugin(self.root)
+        self.d.pvesm("add", "lvm", "plain", "--vgname", "plain", "--shared", 1)
+        self.assertEqual((record.exists(), is_flagged()), (True, False))
+        self.d.pvesm("vg", "protect", "plain")
+        self.assertTrue(is_flagged())
+        self.d.pvesm("unmanage", "plain")
+        self.assertIn("is not managed", self.d.pvesm("vg", "protect", "plain", check=False).err)
+        self.assertEqual((record.exists(), is_flagged()), (False, False))
+
     def test_locks_need_the_plugin(self):
         self.lockd.group("plain", locks="none")
         wwid = "3600507680c80810c2000000000000001"

@@ -17,13 +17,15 @@
         "\"size\":1024,\"n_paths\":4,\"n_active\":4,\"state\":\"ok\",\"device\":\"/dev/mapper/" \
         "3600\",\"content\":\"none\""
 
+static StrList bystanders;
+
 /* The reasons with `n2` on node n2 and a good LUN on n1. */
 static char *reasons(const char *n2, const char *wipe, uint32_t n_paths, bool *ret_is_open)
 {
         AUTO(freep) char *text = NULL;
         StrBuf b = STRBUF_INIT;
         AUTO_JSON *matrix = NULL;
-        VgLunNeeds needs = { wipe, n_paths };
+        VgLunNeeds needs = { wipe, n_paths, .bystanders = &bystanders };
 
         assert_true(asprintf(&text,
                              "{\"nodes\":[{\"node\":\"n1\",\"online\":1},{\"node\":\"n2\",\"online\":1}],\"luns\":[{"
@@ -40,6 +42,25 @@ static void assert_reason(const char *n2, const char *wipe, uint32_t n_paths, co
 
         if (*expected ? !strstr(text, expected) : *text != '\0')
                 fail_msg("expected '%s', found '%s'", expected, text);
+}
+
+#define DEGRADED "\"n2\":{\"size\":1024,\"n_paths\":4,\"n_active\":1,\"state\":\"degraded\",\"device\":\"/dev/x\""
+
+static void one_path_is_enough_if_it_can_write(void **state)
+{
+        (void) state;
+        assert_reason(DEGRADED "}", NULL, 1, "");
+        assert_reason(DEGRADED ",\"read_only\":1}", NULL, 1, "node n2 reports it as degraded");
+}
+
+static void a_bystander_counts_only_if_it_uses_the_lun(void **state)
+{
+        (void) state;
+        assert_int_equal(strlist_adds(&bystanders, "n2"), 0);
+        assert_reason(NULL, NULL, 0, "");
+        assert_reason("\"n2\":{\"size\":2048,\"n_paths\":8}", NULL, 0, "");
+        assert_reason("\"n2\":{\"mounts\":[\"/srv\"]}", NULL, 0, "node n2 has it mounted");
+        strlist_deinit(&bystanders);
 }
 
 static void usable_lun(void **state)
@@ -183,10 +204,16 @@ static void unchecked_path(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(usable_lun),        cmocka_unit_test(unusable_lun),
-                cmocka_unit_test(lun_without_a_map), cmocka_unit_test(open_lun),
-                cmocka_unit_test(signature_to_wipe), cmocka_unit_test(unknown_lun),
-                cmocka_unit_test(offline_node),      cmocka_unit_test(unchecked_path),
+                cmocka_unit_test(usable_lun),
+                cmocka_unit_test(one_path_is_enough_if_it_can_write),
+                cmocka_unit_test(a_bystander_counts_only_if_it_uses_the_lun),
+                cmocka_unit_test(unusable_lun),
+                cmocka_unit_test(lun_without_a_map),
+                cmocka_unit_test(open_lun),
+                cmocka_unit_test(signature_to_wipe),
+                cmocka_unit_test(unknown_lun),
+                cmocka_unit_test(offline_node),
+                cmocka_unit_test(unchecked_path),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "core/san/vg-majority.h"
 #include "core/san/vg-writers.h"
 #include "core/san/vg.h"
 #include "tests/unit/core/two-nodes.h"
@@ -362,9 +363,24 @@ static void query(void **state)
         assert_int_equal(n_ended, 2);
 }
 
+static void a_clean_stop_counts_only_if_the_node_cannot_start_unseen(void **state)
+{
+        const MissingNode stopped = { .uses_group = true, .has_stopped = true };
+        const LoneSide half = { 0 }, minority = { .may_be_outvoted = true };
+
+        (void) state;
+        assert_true(vg_majority_excludes(&stopped, &half));
+        assert_false(vg_majority_excludes(&stopped, &minority));
+        assert_false(vg_majority_excludes(&stopped, &(LoneSide) { .has_own_stop_record = true }));
+        assert_false(vg_majority_excludes(&(MissingNode) { .uses_group = true }, &half));
+        assert_true(vg_majority_excludes(&(MissingNode) { .uses_group = true, .is_fenced = true }, &minority));
+        assert_true(vg_majority_excludes(&(MissingNode) { .uses_group = false }, &minority));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_clean_stop_counts_only_if_the_node_cannot_start_unseen),
                 cmocka_unit_test_setup_teardown(a_group_without_a_lock_manager_is_tagged_as_shared, setup,
                                                 nodes_teardown),
                 cmocka_unit_test(a_writer_is_gone_only_with_proof),

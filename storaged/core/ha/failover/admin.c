@@ -291,8 +291,13 @@ int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
+        int r = i < 0 ? i : ha_command_confirm_off(&v.cluster, i, &d, err);
 
-        return i < 0 ? i : ha_command_confirm_off(&v.cluster, i, &d, err) ?: job_ha_view_write(j, &v, &d, err);
+        if (r == 0)
+                r = job_ha_view_write(j, &v, &d, err);
+        if (r == 0) /* without HA resources, no agent reads the record */
+                membership_set_confirmed_off(job_get_core(j)->members, node, true);
+        return r;
 }
 
 int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err)

@@ -36,9 +36,9 @@ export const cluster: ReasonTexts = {
     "на вузлі '{node}' працює storaged {version}, застарий для цього кластера: оновіть до {previous} або новішого",
   ],
   NO_QUORUM: [
-    "kein Quorum: Knoten '{node}' erreicht {count} von {total} Knoten, sich selbst mitgezählt; nichts wurde geändert, mit der Mehrheit geht es wieder",
-    "未达法定票数：节点 '{node}' 可达 {count}/{total} 个节点（含自身）；未作更改，多数节点恢复后即可继续",
-    "немає кворуму: вузол '{node}' бачить {count} з {total} вузлів разом із собою; нічого не змінено, робота відновиться з поверненням більшості",
+    "kein Quorum: Knoten '{node}' erreicht {count} von {total} Knoten, sich selbst mitgezählt; nichts wurde geändert, mit der Mehrheit geht es wieder. Sind die fehlenden Knoten aus, `pvecm expected {votes}` ausführen",
+    "未达法定票数：节点 '{node}' 可达 {count}/{total} 个节点（含自身）；未作更改，多数节点恢复后即可继续。若缺失的节点已关机，请运行 `pvecm expected {votes}`",
+    "немає кворуму: вузол '{node}' бачить {count} з {total} вузлів разом із собою; нічого не змінено, робота відновиться з поверненням більшості. Якщо відсутні вузли вимкнено, виконайте `pvecm expected {votes}`",
   ],
   NO_COROSYNC: [
     "kein Quorum: Corosync antwortet auf Knoten '{node}' nicht; nichts wurde geändert, siehe systemctl status corosync",

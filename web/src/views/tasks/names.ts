@@ -83,6 +83,7 @@ export const taskName = catalogue({
   vgreduce: ['Reduce volume group', 'Volume-Gruppe verkleinern', '缩减卷组', 'Зменшення групи томів'],
   vgdestroy: ['Destroy volume group', 'Volume-Gruppe löschen', '销毁卷组', 'Знищення групи томів'],
   vgaccept: ['Accept volume group', 'Volume-Gruppe übernehmen', '接受卷组', 'Прийняття групи томів'],
+  vgprotect: ['Protect volume group', 'Volume-Gruppe schützen', '保护卷组', 'Захист групи томів'],
   vgconvert: ['Change lock type', 'Sperrtyp ändern', '更改锁类型', 'Зміна типу блокування'],
   vgstart: ['Start locks', 'Sperren starten', '启动锁', 'Запуск блокувань'],
   configrestore: [

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common-lvm/fstab.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <mntent.h>
+#include <stdio.h>
+
+#include <storaged/cleanup.h>
+
+static void drop_quotes(char *text)
+{
+        char *to = text;
+
+        for (const char *from = text; *from; from++)
+                if (*from != '"')
+                        *to++ = *from;
+        *to = '\0';
+}
+
+int fstab_list_sources(const char *root, StrList *ret)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(fclosep) FILE *f = NULL;
+        struct mntent *entry;
+
+        if (str_printf(&path, "%s/etc/fstab", root) < 0)
+                return -ENOMEM;
+        f = fopen(path, "re");
+        if (!f)
+                return errno == ENOENT ? 0 : -errno;
+        while ((entry = getmntent(f))) {
+                drop_quotes(entry->mnt_fsname);
+                if (strlist_adds(ret, entry->mnt_fsname) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The rest of `text` after `name` as device-mapper spells it, with each dash doubled; or NULL. */
+static const char *skip_mapped(const char *text, const char *name)
+{
+        for (; *name; name++)
+                if (*text++ != *name || (*name == '-' && *text++ != '-'))
+                        return NULL;
+        return text;
+}
+
+static bool is_mapped_path(const char *source, const char *vg, const char *lv)
+{
+        const char *rest = str_skip(source, "/dev/mapper/") ?: str_skip(source, "/dev/disk/by-id/dm-name-");
+
+        if (rest)
+                rest = skip_mapped(rest, vg);
+        return rest && *rest == '-' && str_eq(skip_mapped(rest + 1, lv), "");
+}
+
+bool fstab_names_lv(const StrList *sources, const char *vg, const char *lv)
+{
+        char path[PATH_MAX];
+
+        for (size_t i = 0; i < sources->n; i++)
+                if (is_mapped_path(sources->items[i], vg, lv))
+                        return true;
+        (void) snprintf(path, sizeof(path), "/dev/%s/%s", vg, lv);
+        return strlist_has(sources, path);
+}

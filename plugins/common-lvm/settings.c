@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each setting of the host's LVM that affects storaged's commands is decided here. The host's lvm.conf applies to
+ * everything else.
+ */
+#include "common-lvm/settings.h"
+
+#include <unistd.h>
+
+#include "base/str.h"
+#include "common-lvm/lockd.h"
+
+/*
+ * LVM sees only the devices of the group, whichever devices the host's LVM may use. The option --devices would crash
+ * the library at its next command (2.03.16). If all devices are maps, LVM need not check every name below /dev.
+ *
+ * Hints are never used, because another node may have added a LUN. For the same reason each node drops the hints of
+ * its own LVM when a group gets a LUN (host_lvm_forget_hints).
+ *
+ * A shared group gets no discards from LVM, which would send them while it has the group locked. The property
+ * on-volume-remove sends them without that lock.
+ */
+static void write_devices(FILE *f, const LvmCmd *c)
+{
+        (void) fputs("devices { hints=\"none\" obtain_device_list_from_udev=0 preferred_names=[\"^" LVM_MAPPER "\"] "
+                     "scan_lvs=0 use_devicesfile=0",
+                     f);
+        if (c->filter)
+                (void) fprintf(f, " filter=[%s]", c->filter);
+        if (c->is_mapped)
+                (void) fputs(" scan=[\"" LVM_MAPPER "\"]", f);
+        if (c->pin.is_shared)
+                (void) fputs(" issue_discards=0", f);
+        (void) fputs(" } ", f);
+}
+
+/*
+ * Each change leaves a backup, and each removal an archive, unless the host has turned them off. Other changes are not
+ * archived: thin disks would add a file for each extension, and would stop growing when the root disk is full.
+ */
+static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm_access kind)
+{
+        const bool is_removal = c->is_removing || str_skip(command, "lvremove ") || str_skip(command, "vgreduce ") ||
+                                str_skip(command, "vgremove ");
+
+        if (kind == LVM_READS)
+                (void) fputs("backup { backup=0 archive=0 } ", f);
+        else if (!is_removal)
+                (void) fputs("backup { archive=0 } ", f);
+}
+
+/* Under a mark LVM does not wait for udev. lvm_create(), lvm_remove() and lvm_rename_lv() wait outside the mark. */
+static void write_activation(FILE *f, enum lvm_access kind)
+{
+        (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_MARKED ? " udev_sync=0" : "");
+}
+
+/* A new group gets no system ID, which would keep all other nodes from using it. */
+static void write_global(FILE *f, const LvmCmd *c, const char *command)
+{
+        (void) fprintf(f, "global { use_lvmlockd=%d%s } ", !c->is_unlocked && access(LOCKD_SOCKET, F_OK) == 0,
+                       str_skip(command, "vgcreate ") ? " system_id_source=\"none\"" : "");
+        if (c->host_id)
+                (void) fprintf(f, "local { host_id=%u } ", c->host_id);
+}
+
+void settings_write(FILE *f, const LvmCmd *c, const char *command, enum lvm_access kind)
+{
+        (void) fputs(" --config '", f);
+        write_devices(f, c);
+        write_backup(f, c, command, kind);
+        write_activation(f, kind);
+        write_global(f, c, command);
+        (void) fputs("report { time_format=\"%s\" list_item_separator=\",\" }'", f);
+}

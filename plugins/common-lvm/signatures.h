@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Finds and wipes the signatures of file systems and partition tables, with libblkid. */
+#include <blkid/blkid.h>
+#include <stdint.h>
+
+#include <storaged/cleanup.h>
+
+DEFINE_CLEANUP(blkid_probe, blkid_free_probe)
+
+/* A probe for `bytes` at `offset` of an open device, which it borrows; 0 bytes: all of it. NULL if that fails. */
+blkid_probe signatures_new_probe(int fd, uint64_t offset, uint64_t bytes);
+/* Does to a new volume what `lvcreate -Wy -Zy` would: wipes all signatures, and zeroes the first 4 KiB. */
+int signatures_wipe(const char *device);

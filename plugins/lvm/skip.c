@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "lvm/skip.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "common-lvm/fstab.h"
+#include "common-lvm/reserve.h"
+#include "common-lvm/signatures.h"
+#include "lvm/places.h"
+#include "wire/json-rows.h"
+
+#define CHANGES_MAX 20
+
+static bool is_full_size_disk(const Lvm *l, const VgLv *lv)
+{
+        return lvm_is_for_guests(l, lv) && !thin_is(lv);
+}
+
+static int add_name(json_object *names, const VgLv *lv, struct storaged_error *err)
+{
+        return json_push(names, json_object_new_string(lv->name)) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+int skip_list_lacking(const Lvm *l, json_object *names, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++)
+                if (is_full_size_disk(l, lv) && !lv->is_skipped)
+                        r = add_name(names, lv, err);
+        return r;
+}
+
+/* A mount, swap and a device on top, such as LUKS, claim a device exclusively. QEMU does not. */
+static bool is_claimed(const DmDevice *d)
+{
+        AUTO(closep) int fd = -EBADF;
+        char path[32];
+
+        if (d->n_open == 0)
+                return false;
+        (void) snprintf(path, sizeof(path), "/dev/dm-%u", d->minor);
+        fd = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+        return fd < 0 && errno == EBUSY;
+}
+
+/* Whether the LV is active, and is claimed or has some link that the fstab names. */
+static bool is_device_used(const Lvm *l, const VgLv *lv, const StrList *sources)
+{
+        struct stat st;
+        DmDevice d;
+
+        if (dm_lookup(l->vg, lv->name, &d, NULL) < 0 || !d.exists)
+                return false;
+        for (size_t i = 0; i < sources->n; i++)
+                if (str_skip(sources->items[i], "/dev/") && stat(sources->items[i], &st) == 0 &&
+                    st.st_rdev == makedev(d.major, d.minor))
+                        return true;
+        return is_claimed(&d);
+}
+
+static bool is_probe_listed(blkid_probe probe, const StrList *sources)
+{
+        static const struct {
+                const char *key, *prefix;
+        } forms[] = {
+                { "UUID", "UUID=" },
+                { "UUID", "/dev/disk/by-uuid/" },
+                { "LABEL", "LABEL=" },
+                { "LABEL", "/dev/disk/by-label/" },
+        };
+
+        for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+                const char *value;
+                char source[320];
+
+                if (blkid_probe_lookup_value(probe, forms[i].key, &value, NULL) < 0)
+                        continue;
+                (void) snprintf(source, sizeof(source), "%s%s", forms[i].prefix, value);
+                if (strlist_has(sources, source))
+                        return true;
+        }
+        return false;
+}
+
+/* 1 if the fstab names the LV's file system by UUID or label, else 0; or -EIO. udev has no links for guests' disks. */
+static int is_content_listed(const Places *places, const VgLv *lv, const StrList *sources)
+{
+        uint64_t offset = 0, bytes = 0;
+        const char *device = places_find_start(places, lv->name, &offset, &bytes);
+        AUTO(closep) int fd = device ? open(device, O_RDONLY | O_CLOEXEC) : -EBADF;
+        AUTO(blkid_free_probep) blkid_probe probe = fd < 0 ? NULL : signatures_new_probe(fd, offset, bytes);
+
+        if (!probe)
+                return device ? -EIO : 0;
+        /* Writes to the LV bypass the cache of the device beneath it. */
+        (void) posix_fadvise(fd, (off_t) offset, (off_t) bytes, POSIX_FADV_DONTNEED);
+        return blkid_do_fullprobe(probe) < 0 ? -EIO : is_probe_listed(probe, sources);
+}
+
+int skip_list_host_volumes(Lvm *l, json_object *names, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
+        AUTO(places_deinit) Places places = { 0 };
+        int r = fstab_list_sources(l->host->root, &sources);
+
+        if (r < 0)
+                return error_set(err, r, "can't read %s: %s", "/etc/fstab", strerror(-r));
+        r = places_read(l, true, &places, err);
+        for (const VgLv *lv = l->state.lvs; r == 0 && lv < l->state.lvs + l->state.n_lvs; lv++) {
+                if (!is_full_size_disk(l, lv))
+                        continue;
+                if (fstab_names_lv(&sources, l->vg, lv->name) || is_device_used(l, lv, &sources))
+                        r = 1;
+                else
+                        r = is_content_listed(&places, lv, &sources);
+                if (r < 0)
+                        return error_set(err, r, "node %s: cannot read the content of %s", l->host->node, lv->name);
+                if (r > 0)
+                        r = add_name(names, lv, err);
+        }
+        return r;
+}
+
+/* Each disk has a command of its own, so that other nodes can grow their thin disks in between. */
+int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, struct storaged_error *err)
+{
+        for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++) {
+                const bool is_wanted = is_set && !vg_has_tag(except, lv->name);
+                int r;
+
+                if (!is_full_size_disk(l, lv) || lv->is_skipped == is_wanted)
+                        continue;
+                r = lvm_cmd(&l->cmd, "change the activation-skip flag", err, "lvchange -y --setactivationskip %c %s/%s",
+                            is_wanted ? 'y' : 'n', l->vg, lv->name);
+                if (r == 0)
+                        r = add_name(names, lv, err);
+                if (r < 0 || json_count_rows(names) >= CHANGES_MAX)
+                        return r;
+        }
+        return 0;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The activation-skip flag of existing disks (core/san/vg-protect.c). Thin disks always keep it, and LVs that were
+ * named by hand are left alone. l->state must be current. Each function appends names of LVs to the array `names`.
+ */
+#include "lvm/lvm.h"
+
+/* The disks without the flag. */
+int skip_list_lacking(const Lvm *l, json_object *names, STORAGED_ERR);
+/* The disks that this host mounts, or has in its fstab. */
+int skip_list_host_volumes(Lvm *l, json_object *names, STORAGED_ERR);
+/*
+ * Sets or clears the flag, and always clears it on the disks in `except`, which has commas. Changes only some disks:
+ * call it until it appends none.
+ */
+int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, STORAGED_ERR);

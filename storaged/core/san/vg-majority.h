@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Decides whether this side of the cluster may change the metadata of a shared volume group. See decision 0090. */
+#include "core/job/duty.h"
+
+/* What a side with a quorum, but without a majority, knows about a node that it can't reach. */
+typedef struct MissingNode {
+        bool uses_group;
+        bool is_fenced;       /* a LUN of the group has proved it */
+        bool is_declared_off; /* by `pvecm expected` or `ha-manager confirm-off` */
+        bool has_stopped;     /* its storaged has recorded a clean stop */
+} MissingNode;
+
+/* What such a side knows about itself. */
+typedef struct LoneSide {
+        bool has_own_stop_record; /* the other side may rely on it */
+        bool may_be_outvoted;     /* the missing votes are a majority, in which their nodes can start again unseen */
+} LoneSide;
+
+/* Pure. Whether the node can't change the group. */
+bool vg_majority_excludes(const MissingNode *node, const LoneSide *side);
+
+/* Answers a worker that is about to change the group: 0, or -EROFS with the remedy. `core` is the Core. */
+int vg_majority_check(void *core, const char *group, struct storaged_error *err);
+
+/* Records a clean stop. Call it when no worker gets an answer any more. Blocks. */
+void vg_majority_record_stop(Core *c);
+/* Removes that record once this node is part of a majority again. */
+extern const Duty vg_majority_duty;

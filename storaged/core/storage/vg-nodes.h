@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Which nodes use a volume group. The others are bystanders: work on the group does not depend on them. */
+#include "base/str.h"
+#include "core/core.h"
+
+/* Appends the ids of the storages on the group. */
+int vg_list_storages(const Config *config, const char *vg, StrList *ret, struct storaged_error *err);
+/* Whether a storage on the group lists the node, even a disabled one. Any node may use a group without storages. */
+bool vg_is_used_on(const Config *config, const char *vg, const char *node);
+/* -EINVAL if one of `users` is no member: a mistyped node would go unchecked. `users` may be NULL. */
+int vg_check_node_names(const Core *c, const char *users, struct storaged_error *err);
+/* Appends the members that don't use the group. `users` names its nodes, with commas; NULL or "": ask its storages. */
+int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList *ret, struct storaged_error *err);
+/* Appends the members that are not in `except`, this node first. */
+int vg_list_other_members(const Core *c, const StrList *except, StrList *ret, struct storaged_error *err);

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The leases of local storages are kept on the node, and no other node writes them. So any name in them is its own. */
+#include "core/volume/renamed-node.h"
+
+#include "base/log.h"
+#include "core/volume/lease.h"
+
+static int take_lease(const Core *c, const RecordEntry *lease)
+{
+        const char *holder = json_get_string(lease->data, "node");
+
+        if (record_is_temporary(lease) || !lease_is_valid(lease->data) || json_get(lease->data, "partner") ||
+            str_eq(holder, c->node))
+                return 0;
+        log_info("volume '%s' stays active on this node, which was called '%s'", json_get_string(lease->data, "volume"),
+                 holder);
+        if (json_add_string(lease->data, "node", c->node) < 0)
+                return -ENOMEM;
+        return record_store_file(RECORD_LOCAL_LEASE, lease->path, lease->data, FENCE_NONE);
+}
+
+void renamed_node_take_leases(const Core *c)
+{
+        AUTO(record_list_deinit) RecordList leases = { 0 };
+
+        (void) record_list(&c->paths, RECORD_LOCAL_LEASE, &leases, NULL); /* `doctor` reports those that are damaged */
+        VEC_EACH (lease, &leases) {
+                int r = take_lease(c, lease);
+
+                if (r < 0)
+                        log_warning("can't write %s: %s", lease->path, strerror(-r));
+        }
+}

@@ -1,0 +1,111 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""With two_node, a lone node changes a shared volume group only with proof. Real LVM, Corosync and clusterfs."""
+import json
+import os
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from harness import main, needs_program, run, wait_until
+from lockd import Lockd
+
+
+@needs_program("losetup")
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+class TwoNodes(ClusterfsTest):
+    n_nodes = 2
+    quorum = "    two_node: 1"
+
+    def setUp(self):
+        super().setUp()
+        os.mkdir(self.tmp + "/lvm")
+        self.lockd = Lockd(self.tmp + "/lvm")
+        self.addCleanup(self.lockd.stop)
+        self.lockd.group("ibm", locks="none")
+        self.n1, self.n2 = self.start_all(env=self.lockd.env)
+        Path(self.n1.pve, "corosync.conf").write_text(Path(self.n1.conf).read_text())
+        run("install", "-D", "/bin/true", self.n1.root + "/etc/storaged/service-control")
+        wait_until(lambda: self.n1.d.request("GET", "/nodes/n2/storage").status == 200, "n2 answers")
+        self.n1.d.pvesm("add", "lvm", "ibm", "--vgname", "ibm", "--shared", 1)
+        self.n1.wait_unlocked()
+
+    def link(self, is_up):
+        for n in self.nodes:
+            run("bridge", "link", "set", "dev", n.link, "isolated", "off" if is_up else "on")
+
+    def wait_members(self, count, *nodes):
+        for n in nodes:
+            wait_until(lambda n=n: len(n.online()) == count and n.quorate() and n.is_writable(), f"{n.name} sees {count} nodes", 60)
+
+    def may_change(self, n):
+        """A repair changes the metadata, and needs no device-mapper."""
+        def needs_repair():
+            return "enabled" in self.lockd.lvm("vgs", "-o", "vg_autoactivation", "ibm")
+        if not needs_repair():
+            self.lockd.lvm("vgchange", "--setautoactivation", "y", "ibm")
+        result = n.d.pvesm("repair", "ibm", check=False)
+        if needs_repair():
+            self.assertRegex(result.err, "has no majority.*`pvecm expected 1`")
+        return not needs_repair()
+
+    def test_a_split_has_no_writer_without_proof(self):
+        self.link(False)
+        self.wait_members(1, *self.nodes)
+        self.assertEqual([self.may_change(n) for n in self.nodes], [False, False])
+        run(*self.n1.in_network(), "corosync-quorumtool", "-e", "1")  # as pvecm of Proxmox VE does
+        self.assertEqual([self.may_change(n) for n in self.nodes], [True, False])
+        self.link(True)
+        self.wait_members(2, *self.nodes)
+        self.link(False)
+        self.wait_members(1, *self.nodes)
+        self.assertFalse(self.may_change(self.n1), "the administrator's word has ended with the node's return")
+        self.n1.d.pvesm("cluster", "expected", 1)
+        self.assertTrue(self.may_change(self.n1))
+
+    def test_a_fence_counts_only_if_the_lun_has_proved_it(self):
+        self.link(False)
+        self.wait_members(1, self.n1)
+        for is_proven in 0, 1:
+            entry = {"state": "incomplete", "storages": {"ibm": {"fenced": is_proven, "proof": "a reservation", "params": {}}}}
+            Path(self.n1.pve, "priv/storaged/fencing/state.json").write_text(json.dumps({"version": 1, "nodes": {"n2": entry}}))
+            self.assertEqual(self.may_change(self.n1), is_proven)
+
+    def test_a_node_that_is_confirmed_off_does_not_count(self):
+        self.link(False)
+        self.wait_members(1, self.n1)
+        self.n1.d.pvesm("ha", "confirm-off", "n2")
+        self.assertTrue(self.may_change(self.n1))
+
+    def test_the_survivor_of_a_clean_stop_goes_on(self):
+        self.n2.d.stop()
+        self.link(False)
+        self.wait_members(1, self.n1)
+        self.n1.d.stop()
+        for n in self.nodes:
+            n.start(env=self.lockd.env)
+        self.wait_members(1, *self.nodes)
+        self.assertEqual([self.may_change(n) for n in self.nodes], [True, False])
+        self.link(True)
+        self.wait_members(2, *self.nodes)
+        wait_until(lambda: not os.listdir(self.n1.pve + "/priv/storaged/stopped"), "n2 withdraws its record")
+
+    def test_two_nodes_that_have_stopped_do_not_rely_on_each_other(self):
+        for n in self.nodes:
+            n.d.stop()
+        self.link(False)
+        for n in self.nodes:
+            n.start(env=self.lockd.env)
+        self.wait_members(1, *self.nodes)
+        self.assertEqual([self.may_change(n) for n in self.nodes], [False, False])
+
+    def test_the_advice_of_a_complete_cluster(self):
+        self.assertIn("thin disks stop growing", self.n1.d.pvesm("set", "ibm", "--thin", 1).err)
+        wait_until(lambda: "THIN_TOO_FEW_VOTES" in self.n1.d.pvesm("doctor", check=False).out, "doctor warns")
+        self.assertRegex(self.n1.d.pvesm("cluster", "expected", 1, check=False).err, "also runs on n2.*stop corosync")
+
+
+if __name__ == "__main__":
+    main(namespace=True)
