@@ -38,7 +38,7 @@ const columnsOf = ({ draft, change }: Props): Column<Candidate>[] => [
           name="wwid"
           disabled={!!refusal}
           checked={lun.wwid === draft.wwid}
-          onChange={() => change({ wwid: lun.wwid, erase: undefined })}
+          onChange={() => change({ wwid: lun.wwid, erase: undefined, discard: false })}
         />
         <Named name={lunName(lun)} what={<code>{lun.wwid}</code>} />
       </label>

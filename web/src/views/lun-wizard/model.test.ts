@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { exampleSan } from '../san/example';
 import { withEnds } from '../san/model';
-import { candidates, confirmation, missingIn, paramsOf, type Draft } from './model';
+import { candidates, canDiscard, commandsOf, confirmation, missingIn, paramsOf, type Draft } from './model';
 
 const ext4 = { ...exampleSan().lun(1), end: '000001', content: 'filesystem', signature: 'ext4' };
 const draft: Draft = { wwid: ext4.wwid, vgname: 'ibm', content: ['images'] };
@@ -55,4 +55,18 @@ test('a confirmation fits one LUN only, even if all WWIDs end alike', () => {
   const erased = (typed: string) => luns.map((lun) => confirmation(lun, typed).signature);
   expect(erased('000000')).toEqual([undefined, undefined]);
   expect(erased('a01000000')).toEqual(['ext4', undefined]);
+});
+
+test('discard is offered only if the LUN supports it on all nodes', () => {
+  expect(canDiscard({ nodes: { n1: { discard: 1 }, n2: { discard: 1 } } })).toBe(true);
+  expect(canDiscard({ nodes: { n1: { discard: 1 }, n2: {} } })).toBe(false);
+  expect(canDiscard()).toBe(false);
+  expect(paramsOf(draft)).not.toHaveProperty('on-volume-remove');
+  expect(paramsOf({ ...draft, discard: true })).toHaveProperty('on-volume-remove', 'discard=1');
+});
+
+test('the group and its storage get the same nodes', () => {
+  const limited = { ...draft, nodes: ['n1', 'n2'] };
+  expect(paramsOf(limited)).toHaveProperty('nodes', 'n1,n2');
+  for (const command of commandsOf(limited)) expect(command.join(' ')).toContain('--nodes n1,n2');
 });

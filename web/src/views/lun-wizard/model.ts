@@ -18,6 +18,9 @@ export interface Draft {
   content: string[];
   snapshots?: boolean;
   thin?: boolean;
+  discard?: boolean;
+  /** The nodes that use the storage. None: all. */
+  nodes?: string[];
   /** The storage of the target that the nodes have just logged in to. */
   via?: string;
   /** The LUN as a volume of its target's storage, which then can't be removed from under the group. */
@@ -109,8 +112,21 @@ export function baseOf(lun: LunDetail | undefined, definitions: Target[] = []): 
   return undefined;
 }
 
-const diskOptions = ({ snapshots, thin, base = '' }: Draft) =>
-  filled({ base, 'snapshot-as-volume-chain': snapshots && !thin ? '1' : '', thin: thin ? '1' : '' });
+/** Whether the LUN supports discard on every node that sees it. */
+export function canDiscard(lun?: { nodes: Record<string, { discard?: unknown }> }) {
+  const views = Object.values(lun?.nodes ?? {});
+  return views.length > 0 && views.every(({ discard }) => discard);
+}
+
+const nodeOption = ({ nodes = [] }: Draft) => filled({ nodes: nodes.join() });
+
+const diskOptions = ({ snapshots, thin, discard, base = '' }: Draft) =>
+  filled({
+    base,
+    'snapshot-as-volume-chain': snapshots && !thin ? '1' : '',
+    thin: thin ? '1' : '',
+    'on-volume-remove': discard ? 'discard=1' : '',
+  });
 
 export function paramsOf(draft: Draft) {
   const signature = signatureToErase(draft);
@@ -119,6 +135,7 @@ export function paramsOf(draft: Draft) {
     vgname: draft.vgname,
     storage: storageId(draft),
     content: draft.content.join(),
+    ...nodeOption(draft),
     ...diskOptions(draft),
     ...(signature && { force: '1', 'wipe-signature': signature }),
   };
@@ -127,8 +144,9 @@ export function paramsOf(draft: Draft) {
 export function commandsOf(draft: Draft): string[][] {
   const { wwid, vgname, storage, content, 'wipe-signature': signature } = paramsOf(draft);
   const erase = signature ? ['--force', '1', '--wipe-signature', signature] : [];
+  const nodes = commandOptions(undefined, nodeOption(draft));
   return [
-    ['pvesm', 'vg', 'add', wwid, '--vgname', vgname, ...erase],
+    ['pvesm', 'vg', 'add', wwid, '--vgname', vgname, ...nodes, ...erase],
     [
       'pvesm',
       'add',
@@ -140,6 +158,7 @@ export function commandsOf(draft: Draft): string[][] {
       '1',
       '--content',
       content,
+      ...nodes,
       ...commandOptions(undefined, diskOptions(draft)),
     ],
   ];

@@ -1,4 +1,4 @@
-import { size } from '../../i18n/format';
+import { list, size } from '../../i18n/format';
 import { reasonText } from '../../i18n/reasons';
 import { word } from '../../i18n/words';
 import { ErrorNote } from '../../parts/feedback';
@@ -6,8 +6,9 @@ import { Checkboxes, TextField } from '../../parts/field';
 import { StateText } from '../../parts/state';
 import { Button, Checkbox } from '../../pf';
 import { hints, labels } from '../add/texts';
+import { useLun, useSan } from '../san/queries';
 import { contentLabel } from '../storages/model';
-import { storageId, type Draft } from './model';
+import { canDiscard, storageId, type Draft } from './model';
 import { t } from './texts';
 import type { Check } from './use-check';
 
@@ -28,6 +29,36 @@ export const GroupStep = ({ draft, change }: Props) => (
     isRequired
   />
 );
+
+function DiscardOption({ draft, change }: Props) {
+  const lun = useLun(draft.wwid).data;
+  if (!canDiscard(lun) && !draft.discard) return null;
+  return (
+    <Checkbox
+      id="wizard-discard"
+      label={t('discard')}
+      description={t('discardHelp')}
+      isChecked={!!draft.discard}
+      onChange={(_, discard) => change({ discard })}
+    />
+  );
+}
+
+/** Offered if some node does not see the LUN, such as one that only votes. */
+function NodesOption({ draft, change }: Props) {
+  const san = useSan().data;
+  const seeing = Object.keys(san?.luns.find(({ wwid }) => wwid === draft.wwid)?.nodes ?? {});
+  if (!draft.nodes && (!seeing.length || seeing.length === san?.nodes.length)) return null;
+  return (
+    <Checkbox
+      id="wizard-nodes"
+      label={t('onlySome', { nodes: list(draft.nodes ?? seeing) })}
+      description={t('onlySomeHelp')}
+      isChecked={!!draft.nodes}
+      onChange={(_, isLimited) => change({ nodes: isLimited ? seeing : undefined })}
+    />
+  );
+}
 
 export const StorageStep = ({ draft, change }: Props) => (
   <>
@@ -61,6 +92,8 @@ export const StorageStep = ({ draft, change }: Props) => (
       isChecked={!!(draft.snapshots || draft.thin)}
       onChange={(_, snapshots) => change({ snapshots })}
     />
+    <DiscardOption draft={draft} change={change} />
+    <NodesOption draft={draft} change={change} />
   </>
 );
 

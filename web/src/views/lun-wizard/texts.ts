@@ -157,6 +157,25 @@ export const t = catalogue({
     '适用于 qcow2 磁盘。每个快照占用与磁盘相同的空间。',
     'Для дисків qcow2. Кожен знімок займає стільки ж місця, як його диск.',
   ],
+  discard: [
+    'Return freed space to the array',
+    'Frei gewordenen Platz an das Array zurückgeben',
+    '将释放的空间归还给阵列',
+    'Повертати звільнене місце масиву',
+  ],
+  discardHelp: [
+    'Removed disks and snapshots are discarded, and cannot be recovered.',
+    'Entfernte Disks und Snapshots werden verworfen und lassen sich nicht wiederherstellen.',
+    '已移除的磁盘和快照将被丢弃，且无法恢复。',
+    'Вилучені диски та знімки відкидаються, і їх неможливо відновити.',
+  ],
+  onlySome: ['Use it only on {nodes}', 'Nur auf {nodes} verwenden', '仅在 {nodes} 上使用', 'Лише на {nodes}'],
+  onlySomeHelp: [
+    'The other nodes do not see this LUN.',
+    'Die anderen Knoten sehen diese LUN nicht.',
+    '其他节点看不到此 LUN。',
+    'Інші вузли не бачать цього LUN.',
+  ],
   target: ['Target', 'Target', '目标', 'Ціль'],
   targetAdded: [
     'Added. Its LUNs appear as the nodes log in.',
