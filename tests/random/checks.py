@@ -10,7 +10,6 @@ from pathlib import Path
 import model
 from harness import run, wait_until
 from model import Violation
-from namespaces import NODES
 from owners import Refused, format_of
 from world import storage_of
 
@@ -99,6 +98,16 @@ def a_lost_overlay_holds_the_guest_back(w):
                 raise Violation("starts-again", str(e)) from None
         suffix, letter = advice.groups()
         guest.define(guest.home, guest.volumes | {letter: os.path.splitext(w.overlays[letter])[0] + suffix})
+
+
+def namesake_is_untouched(w):
+    """No step is meant for the other guest of the same name."""
+    if not w.namesake:
+        return
+    if not w.namesake.look() or w.namesake.home != 3 or w.namesake.volumes:
+        raise Violation("right-guest", "the definition of the other guest of that name has changed")
+    if 3 not in w.were_sick and w.namesake.nodes != [3]:
+        raise Violation("right-guest", "the other guest of that name was stopped")
 
 
 def measure_layers(path):
@@ -220,13 +229,13 @@ def guest_starts(w):
 def healthy_nodes_stay_up(w):
     if innocent := set(w.site.resets) - w.were_sick:
         raise Violation("no-reset", f"n{min(innocent)} was reset without a fault")
-    for n in NODES:
+    for n in w.site.nodes:
         if w.peek(n, "kill -0 $(cat /run/storaged.pid)") is None:
             raise Violation("no-crash", f"storaged has ended on n{n}")
 
 
 def no_work_is_left(w):
-    for n in NODES:
+    for n in w.site.nodes:
         if left := w.peek(n, f"find {UNFINISHED} -mindepth 1 '(' -type f -o -path '*/lock/*' ')' ! -path '*/lock/*ha[-_]*' 2> /dev/null; true"):
             raise Violation("nothing-left", f"n{n} has {' '.join(left.split())}")
 

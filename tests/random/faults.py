@@ -32,7 +32,7 @@ def is_new(w, step):
 
 
 def is_serving(w, step):
-    return step.service in w.site.services and step.service not in w.cures
+    return step.service in w.site.services_of(victim(w, step)) and step.service not in w.cures
 
 
 def fault(*needs, words="there", weight=0.5, **more):
@@ -186,7 +186,8 @@ def fence(w, step, hold):
 
 
 def is_stranded(w, step):
-    return w.guest.home == w.sick and not w.has_local_disk()
+    """With two votes, the survivor has no majority for a takeover."""
+    return w.guest.home == w.sick and not w.has_local_disk() and "two-node" not in w.history.options
 
 
 @fault(is_off, stopped, unlocked, is_stranded, words="", owners=("qemu", "pve"), weight=6)

@@ -6,8 +6,9 @@ import random
 from dataclasses import replace
 
 import faults
+import members  # noqa: F401 (it adds verbs)
 import operations as ops
-from history import FLAGS, LAYOUTS, OWNERS, History, Step
+from history import FLAGS, LAYOUTS, OWNERS, History, Step, shapes_for
 from holds import ByTool
 
 VERBS = {name: verb for name, verb in ops.VERBS.items() if verb.weight or verb.points or verb.is_fault}
@@ -17,6 +18,7 @@ PASSING = ("restart", "stall")  # faults that end with their step
 PREPARATIONS = {ops.running: "start", ops.has_overlay: "overlay", faults.is_off: "power-cut", ops.stopped: "stop",
                 ops.has_local_disk: "move b to=own"}
 STEPS_FOR_ONE = 20  # enough steps that one applies
+FIRST_SHAPED_SEED = 1000  # the seeds below, among them those of the gate, have three equal nodes
 
 
 def world_of(rng, owners, is_lab):
@@ -29,11 +31,11 @@ def world_of(rng, owners, is_lab):
 
 def random_step(rng, name):
     verb = VERBS[name]
-    members = {"disk": rng.choice("aabbc"), "there": rng.random() < 0.3, "alias": rng.random() < 0.15, "name": rng.choice(("s1", "s1", "s2")),
-               "to": rng.choice(("", "", "", "own", "tight")), "service": rng.choice(SERVICES)}
+    words = {"disk": rng.choice("aabbc"), "there": rng.random() < 0.3, "alias": rng.random() < 0.15, "name": rng.choice(("s1", "s1", "s2")),
+             "to": rng.choice(("", "", "", "own", "tight")), "service": rng.choice(SERVICES)}
     hold = bool(verb.hold) and rng.random() < 0.25
     crash = str(rng.randint(1, 6)) if verb.points and not hold and rng.random() < 0.08 else ""
-    return Step(name, hold=hold, crash=crash, **{key: members[key] for key in verb.words})
+    return Step(name, hold=hold, crash=crash, **{key: words[key] for key in verb.words})
 
 
 def seeded(seed, count, is_lab=False):
@@ -43,7 +45,22 @@ def seeded(seed, count, is_lab=False):
     names = [name for name, verb in VERBS.items() if verb.weight and world.owner in verb.owners and (rng.random() < 0.5 or name in ("start", "stop"))]
     weights = [VERBS[name].weight for name in names]
     steps = [Step("end") if rng.random() < 0.2 else random_step(rng, rng.choices(names, weights)[0]) for _ in range(count * STEPS_FOR_ONE)]
-    return world.with_steps(steps)
+    if seed < FIRST_SHAPED_SEED:
+        return world.with_steps(steps)
+    return shaped(random.Random(f"shape {seed}"), world.with_steps(steps), is_lab)
+
+
+def shaped(rng, history, is_lab):
+    """Gives two of three histories another shape of cluster, and adds the steps that change the site."""
+    if is_lab:
+        changes = [Step("add-lun", disk, there=there) for disk in "ab" for there in (False, True)]
+    elif rng.random() < 1 / 3:
+        return history
+    else:
+        shape = rng.choice(shapes_for(history.owner, history.options))
+        history = replace(history, options=(*history.options, shape))
+        changes = [Step("join"), Step("leave")] * (shape == "growing")
+    return history.with_steps(rng.choice(changes) if changes and rng.random() < 0.1 else step for step in history.steps)
 
 
 def year(seed, weeks, is_lab):

@@ -13,9 +13,16 @@ LAYOUTS = {  # the storage and kind of the disks a and b. Storage `two` keeps sn
     "clone": (("one", "clone"), ("two", "backed")),
 }
 OPTIONS = ("ha", "old1", "old2", "old3")
+SHAPES = ("two-node", "qdevice", "voter", "growing", "namesake")  # a world has at most one of these options
 DISKS = ("a", "b", "c")
 FLAGS = ("there", "alias")
 SETTINGS = ("to", "name", "service", "crash", "at")
+
+
+def shapes_for(owner, options):
+    """The shapes that fit a world. HA needs three votes, Proxmox VE changes its members itself, and only libvirt's guests have names."""
+    is_unfit = {"two-node": "ha" in options, "growing": owner == "pve", "namesake": owner != "libvirt"}
+    return [shape for shape in SHAPES if not is_unfit.get(shape)]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,10 +73,14 @@ class History:
         world, _, steps = text.partition(":")
         words = world.split()
         is_model = len(words) == 2 and words[0] == "model"
-        if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or set(words[2:]) - set(OPTIONS)):
-            raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}], or model KIND")
+        if not is_model and (len(words) < 2 or words[0] not in OWNERS or words[1] not in LAYOUTS or set(words[2:]) - {*OPTIONS, *SHAPES}):
+            raise ValueError(f"invalid world '{world}': write {'|'.join(OWNERS)} {'|'.join(LAYOUTS)} [{'] ['.join(OPTIONS)}] "
+                             f"[{'|'.join(SHAPES)}], or model KIND")
         if "ha" in words and words[0] != "libvirt":
             raise ValueError(f"invalid world '{world}': only libvirt's guests can be under HA")
+        shapes = [word for word in words if word in SHAPES]
+        if len(shapes) > 1 or not set(shapes) <= set(shapes_for(words[0], words[2:])):
+            raise ValueError(f"invalid world '{world}': it can have one of {', '.join(shapes_for(words[0], words[2:]))}")
         return cls(words[0], words[1], tuple(words[2:]), tuple(Step.parse(step) for step in steps.split(";") if step.strip()))
 
     def with_steps(self, steps):

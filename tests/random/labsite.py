@@ -21,6 +21,7 @@ from namespaces import NODES
 
 LUNS = {"one": 1, "two": 2}
 LOCKING = os.environ.get("LOCKING", "none")
+LUN_MIB = 4096
 SPARE = "vm-200-disk-0"
 METADATA_AREA = 4096
 BOOT_NOTE = "/var/lib/storaged/locks/.boot"
@@ -32,6 +33,7 @@ class LabSite:
     slowness = 3
     step, extent = 16 << 20, 4 << 20
     storages, services = tuple(LUNS), ("storaged",)
+    nodes = hosts = NODES
     scratch = kit = "/share"
 
     def __init__(self, top, build):
@@ -39,13 +41,17 @@ class LabSite:
         self.top, self.build, self.lab = top, build, Lab(f"ra{os.getpid()}")
         self.host_scratch, self.resets, self.power = self.lab.share, [], threading.RLock()
         self.outside = os.open("/proc/self/ns/net", os.O_RDONLY)
+        self.luns = {storage: [lun] for storage, lun in LUNS.items()}  # in the order of the group's physical volumes
+
+    def services_of(self, n):
+        return self.services
 
     def command(self, *words):
         run(LAB, "--name", self.lab.name, *words, timeout=900)
 
     def up(self):
         self.lab.own()
-        self.command("up", "--nodes", "3", "--luns", "2", "--size", "4096", "--lock", LOCKING, "--cluster", "--storaged")
+        self.command("up", "--nodes", "3", "--luns", "2", "--size", LUN_MIB, "--lock", LOCKING, "--cluster", "--storaged")
         with open(f"/run/netns/{self.lab.netns}", "rb") as network:  # for the witness and QEMU's monitors
             assert libc.setns(network.fileno(), 0) == 0
         kit.make_firmware(self.lab.share, self.spacing, ticks=3)  # a faster guest would leave its node no time
@@ -120,16 +126,31 @@ class LabSite:
     def snapshot_path(self, path, name):
         return f"{os.path.dirname(path)}/snap_{Path(path).stem}_{name}.qcow2"
 
+    def add_lun(self, storage):
+        """The array gets a LUN for that storage. Returns its WWID."""
+        lun = LUNS[storage] + len(LUNS)
+        self.command("fault", "lun-add", lun, lun, LUN_MIB // 2)
+        self.luns[storage].append(lun)
+        return san.wwid(lun)
+
+    def free_mib_of_first_lun(self, storage):
+        used = sum(size for segments in self.volumes(storage).values() for lun, _, size in segments if lun == LUNS[storage])
+        return LUN_MIB - (used + 2 * self.extent >> 20)
+
+    def read_segment(self, lun, offset, size):
+        with open(san.backing(self.lab, lun), "rb") as backing:
+            return os.pread(backing.fileno(), size, offset)
+
     def volumes(self, storage):
-        """name -> the (offset, size) of each segment on the LUN"""
+        """name -> the (LUN, offset, size) of each segment"""
         with open(san.backing(self.lab, LUNS[storage]), "rb") as lun:
             area_size, at, size = struct.unpack_from("<32xQQQ", os.pread(lun.fileno(), SECTOR, METADATA_AREA))
             data = os.pread(lun.fileno(), min(size, area_size - at), METADATA_AREA + at)
             text = (data + os.pread(lun.fileno(), size - len(data), METADATA_AREA + SECTOR)).decode()  # the area is a ring
         extent, first = (int(re.search(rf"{key} = (\d+)", text)[1]) * SECTOR for key in ("extent_size", "pe_start"))
         _, *parts = re.split(r"^(\S+) \{\nid = ", text.partition("logical_volumes")[2], flags=re.M)
-        return {name: [(first + int(start) * extent, int(count) * extent)
-                       for count, start in re.findall(r'extent_count = (\d+).*?"pv0", (\d+)', body, re.S)]
+        return {name: [(self.luns[storage][int(pv)], first + int(start) * extent, int(count) * extent)
+                       for count, pv, start in re.findall(r'extent_count = (\d+).*?"pv(\d)", (\d+)', body, re.S)]
                 for name, body in zip(parts[::2], parts[1::2])}
 
     def host_path(self, n, path):
@@ -138,10 +159,9 @@ class LabSite:
         folder, disk = Path(self.top, f"copies{threading.get_ident()}"), re.search(r"vm-\d+-disk-\d+", name)[0]
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir()
-        with open(san.backing(self.lab, LUNS[storage]), "rb") as lun:
-            for layer, segments in self.volumes(storage).items():
-                if disk in layer:
-                    (folder / layer).write_bytes(b"".join(os.pread(lun.fileno(), size, offset) for offset, size in segments))
+        for layer, segments in self.volumes(storage).items():
+            if disk in layer:
+                (folder / layer).write_bytes(b"".join(self.read_segment(*segment) for segment in segments))
         return str(folder / name)
 
     @contextlib.contextmanager

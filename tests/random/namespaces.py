@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A site of three nodes, each with network, mount and process namespaces of its own, and directories as storages.
+"""A site of two to four nodes, each with network, mount and process namespaces of its own, and directories as storages.
 
 Network 0 leads to the witness, and network 1 is the cluster's. The caller is in namespaces of its own, so all ends with it.
 """
@@ -19,14 +19,37 @@ from kit import HERE, SPACING
 from model import LANES, SECTOR, SLOTS
 
 NODES = (1, 2, 3)
+VOTER = 3  # in a world with that shape, this node has neither storages nor libvirt
+QUORUM_SERVER = "10.77.1.254"  # on the cluster's network, so a node that is cut off loses it, too
 WATCHDOG_SECONDS = 15
 SERVICES = {  # in the order of their start: the command, and a test of whether it serves
     "corosync": ("corosync -f", "grep -q @cpg /proc/net/unix"),
     "clusterfs": ("clusterfs -f", "[ -L /etc/pve/local ]"),
+    "qdevice": ("sh -c 'mkdir /run/corosync-qdevice; while :; do corosync-qdevice -f; sleep 1; done'", "true"),  # it ends with Corosync
     "guard": ("LD_PRELOAD=$KIT/watchdog.so storaged-guard", "true"),
-    "storaged": (f"LD_PRELOAD=$KIT/watchdog.so$CLOCK storaged --gone-after {WATCHDOG_SECONDS}", "[ -S /run/storaged/api.sock ] && pvesm apiinfo"),
+    "storaged": (f"LD_PRELOAD=$KIT/watchdog.so$CLOCK storaged --gone-after {WATCHDOG_SECONDS} $HTTPS",
+                 "[ -S /run/storaged/api.sock ] && pvesm apiinfo"),
     "libvirtd": ("libvirtd -p /run/libvirtd.lock", "[ -S /run/libvirt/libvirt-sock ] && virsh version"),
 }
+
+
+def start_script(service):
+    command, is_ready = SERVICES[service]
+    unmount = "umount -l /etc/pve;" if service == "clusterfs" else ""
+    return (f"{unmount} setsid env {command} >> /var/log/{service}.log 2>&1 & echo $! > /run/{service}.pid; "
+            f"until {is_ready} || ! kill -0 $!; do sleep 0.05; done")
+
+
+def stop_script(service):
+    return f"p=$(cat /run/{service}.pid) && kill $p && while [ -e /proc/$p/fd/0 ]; do sleep 0.05; done; true"
+
+
+def service_control(home, build):
+    """The script through which storaged reaches the service manager of a node."""
+    cases = "".join(f'"start {name}") [ -e "/proc/$(cat /run/{name}.pid)/fd/0" ] || {{ {start_script(name)}; }} ;;\n'
+                    f'"stop {name}") {stop_script(name)} ;;\n' for name in ("corosync", "clusterfs"))
+    return (f'#!/bin/sh\nPATH={build}:/usr/sbin:/usr/bin\ncase "$*" in\n{cases}reboot*) : > {home}/reboot ;;\n'
+            'enable* | disable* | *mask* | stop*) ;;\n*) exit 1 ;;\nesac\n')
 
 
 class Namespaces:
@@ -39,19 +62,35 @@ class Namespaces:
         self.top, self.kit, self.builds = top, kit, builds
         self.scratch = self.host_scratch = top
         self.has_ha = "ha" in history.options
-        self.services = [name for name in SERVICES if {"guard": self.has_ha, "libvirtd": history.owner == "libvirt"}.get(name, True)]
+        self.owner, self.options = history.owner, history.options
+        self.nodes = [1, 2] if {"two-node", "qdevice"} & set(self.options) else list(NODES)  # the members of the cluster
+        self.machines = self.nodes + [4] * ("growing" in self.options)
+        is_used = {"guard": self.has_ha, "libvirtd": self.owner == "libvirt", "qdevice": "qdevice" in self.options}
+        self.services = [name for name in SERVICES if is_used.get(name, True)]
+        self.corosync_key = os.urandom(128).hex()
         self.inits, self.holders, self.resets, self.power = {}, {}, [], threading.RLock()
         self.make_networks()
         self.make_storages()
-        for n in NODES:
-            self.install(n, history.owner)
+        for n in self.nodes:
+            self.install(n)
+
+    @property
+    def hosts(self):
+        """The members that can run guests."""
+        return [n for n in self.nodes if not self.is_voter(n)]
+
+    def is_voter(self, n):
+        return n == VOTER and "voter" in self.options
+
+    def services_of(self, n):
+        return [name for name in self.services if not (name == "libvirtd" and self.is_voter(n))]
 
     def make_networks(self):
         lines = ["link add br0 up type bridge", "link add br1 up type bridge", "addr add 10.77.0.254/24 dev br0"]
-        for n in NODES:
+        for n in self.machines:
             lines += [f"netns add n{n}", *(f"link add v{net}{n} up master br{net} type veth peer name eth{net} netns n{n}" for net in (0, 1))]
         run("ip", "-batch", "-", stdin="\n".join(lines).encode())
-        for n in NODES:
+        for n in self.machines:
             lines = ["link set lo up", *(f"addr add 10.77.{net}.{n}/24 dev eth{net}\nlink set eth{net} up" for net in (0, 1))]
             run("ip", "-n", f"n{n}", "-batch", "-", stdin="\n".join(lines).encode())
 
@@ -61,17 +100,26 @@ class Namespaces:
         run("mount", "--bind", f"{self.top}/two", f"{self.top}/bound")
         run("mount", "-t", "tmpfs", "-o", "size=36m", "none", f"{self.top}/tight")  # room for one disk
 
-    def install(self, n, owner):
-        home = Path(self.top, f"n{n}")
+    def corosync_files(self):
+        quorums = {"two-node": "    two_node: 1", "qdevice": cluster.Witness.CONF.replace(cluster.Witness.IP, QUORUM_SERVER)}
+        text = cluster.CONF.format(state="/var/lib/corosync", quorum="".join(quorums.get(option, "") for option in self.options),
+                                   nodes="".join(cluster.NODE.format(ip=f"10.77.1.{n}", name=f"n{n}", id=n) for n in self.nodes))
+        if "growing" not in self.options:
+            return {"disk/etc/corosync/corosync.conf": text}
+        return {"disk/etc/corosync/corosync.conf": text.replace("crypto_cipher: none\n    crypto_hash: none", "secauth: on"),
+                "disk/etc/corosync/authkey": self.corosync_key}
+
+    def install(self, n):
+        """Gives the machine a new disk."""
+        home, owner = Path(self.top, f"n{n}"), self.owner
         for name in ("disk", "log", "own"):
-            (home / name).mkdir(parents=True)
+            (home / name).mkdir(parents=True, exist_ok=True)
         run("mount", "-t", "tmpfs", "-o", "size=64m", "none", home / "disk")
-        nodes = "".join(cluster.NODE.format(ip=f"10.77.1.{m}", name=f"n{m}", id=m) for m in NODES)
         at_boot = [f"printf '{lines}' >> /etc/{name}" for name, lines in libvirtd.USERS] + ["ln -sf /bin/false /usr/sbin/qm"] * (owner == "pve")
-        files = {"rc.local": "\n".join(at_boot),
-                 "disk/etc/corosync/corosync.conf": cluster.CONF.format(state="/var/lib/corosync", quorum="", nodes=nodes),
-                 "disk/etc/storaged/service-control": f'#!/bin/sh\n[ "$1" = reboot ] && : > {home}/reboot\n'}
-        if owner == "libvirt":
+        files = {"rc.local": "\n".join(at_boot), "disk/etc/storaged/service-control": service_control(home, self.builds[n])}
+        if n in self.nodes:
+            files |= self.corosync_files()
+        if "libvirtd" in self.services_of(n):
             files |= {"disk/etc/libvirt/qemu.conf": libvirtd.QEMU,
                       "disk/etc/libvirt/libvirtd.conf": f'auth_unix_rw = "none"\nhost_uuid = "00000000-0000-4000-8000-00000000000{n}"\n',
                       "disk/etc/libvirt/hooks/qemu.d/storaged": Path(self.sources_of(n), "hooks/libvirt/qemu").read_text()}
@@ -85,16 +133,27 @@ class Namespaces:
         return os.path.dirname(self.builds[n])
 
     def up(self):
-        for n in NODES:
+        if "qdevice" in self.services:
+            self.start_quorum_server()
+        for n in self.nodes:
             self.switch_on(n)
         for name in self.services:
-            for n in NODES:
-                self.start(n, name)
+            for n in self.nodes:
+                if name in self.services_of(n):
+                    self.start(n, name)
+            if name == "qdevice":
+                self.must(1, "until corosync-quorumtool -s | grep -q 'Total votes: *3'; do sleep 0.1; done")
             if name == "clusterfs":
-                self.must(1, "until grep -c 'online\": *1' /etc/pve/.members | grep -qx 3 && mkdir -p /etc/pve/ha; do sleep 0.1; done")
+                self.must(1, f"until grep -c 'online\": *1' /etc/pve/.members | grep -qx {len(self.nodes)} && mkdir -p /etc/pve/ha; "
+                             "do sleep 0.1; done")
             if name == "guard":
                 self.must(1, f"printf 'fencing: auto\\nfence-delay: 3\\nwatchdog-timeout: {WATCHDOG_SECONDS}\\n' > /etc/pve/cluster.cfg")
                 threading.Thread(target=self.be_watchdogs, daemon=True).start()
+
+    def start_quorum_server(self):
+        run("ip", "addr", "add", f"{QUORUM_SERVER}/24", "dev", "br1")
+        os.mkdir("/run/corosync-qnetd")
+        run("corosync-qnetd", "-s", "off", "-l", QUORUM_SERVER)
 
     def down(self):
         with self.power:
@@ -108,6 +167,7 @@ class Namespaces:
         if not (init := self.inits.get(n)):
             return 255, f"n{n} is off"
         env = {"PATH": f"{self.builds[n]}:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "KIT": self.kit,
+               "HTTPS": "--https-listen 8006" if "growing" in self.options else "",
                "ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
         with tempfile.TemporaryFile(dir="/run") as out:  # a daemon would keep a pipe open
             try:
@@ -124,10 +184,7 @@ class Namespaces:
         return text
 
     def start(self, n, service, env=""):
-        command, is_ready = SERVICES[service]
-        unmount = "umount -l /etc/pve;" if service == "clusterfs" else ""
-        self.must(n, f"{unmount} {env and f'export {env};'} setsid env {command} >> /var/log/{service}.log 2>&1 & echo $! > /run/{service}.pid; "
-                     f"until {is_ready} || ! kill -0 $!; do sleep 0.05; done")
+        self.must(n, f"{env and f'export {env};'} {start_script(service)}")
 
     # --- hardware
 
@@ -142,8 +199,23 @@ class Namespaces:
     def boot(self, n):
         with self.power:
             self.switch_on(n)
-            for name in self.services:
+            for name in self.services_of(n):
                 self.start(n, name)
+
+    def boot_new(self, n):
+        """Installs and boots a machine that is no member."""
+        with self.power:
+            self.install(n)
+            self.switch_on(n)
+        self.must(n, "umount /etc/pve")  # a join sets the plain directory aside
+        for name in self.services_of(n):
+            if name not in ("corosync", "clusterfs"):
+                self.start(n, name)
+
+    def shut_down(self, n):
+        for name in reversed(self.services_of(n)):
+            self.must(n, stop_script(name))
+        self.power_cut(n)
 
     def power_cut(self, n):
         with self.power:
@@ -159,7 +231,7 @@ class Namespaces:
 
     def be_watchdogs(self):
         """A watchdog is a file that grows when it is fed, and ends in V when it is disarmed (tests/lib/watchdog.c)."""
-        fed = dict.fromkeys(NODES, (b"", 0))
+        fed = dict.fromkeys(self.machines, (b"", 0))
         while True:
             time.sleep(0.2)
             with self.power:
@@ -181,7 +253,7 @@ class Namespaces:
     def definition(self, storage, storage_id, is_alias=False):
         folder = "bound" if is_alias and storage == "two" else storage
         return (f"dir {storage_id} --path {self.top}/{folder} --content images --shared {int(storage != 'own')}"
-                + " --snapshot-as-volume-chain 1" * (storage == "two"))
+                + " --snapshot-as-volume-chain 1" * (storage == "two") + " --nodes n1,n2" * ("voter" in self.options))
 
     def name_of(self, vmid, file):
         return f"{vmid}/{file}"

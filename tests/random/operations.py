@@ -145,13 +145,13 @@ def stop(w, step, hold):
 @verb(unlocked, lambda w, step: not w.has_local_disk(), hold=ByManager, points=("ticket.", "lease.", "migration."), is_atomic=True,
       routes=("POST /migrate", "POST /handoff", "POST /migrations"))
 def migrate(w, step, hold):
-    w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options)
+    w.guest.migrate(w.next_host(w.guest.home), hold.halfway, hold.options)
 
 
 @verb(running, unlocked, without_ha, has_local_disk, owners=LIBVIRT, hold=ByManager, points=("ticket.", "migration."),
       is_atomic=True, weight=0)
 def migrate_local(w, step, hold):
-    w.guest.migrate(w.guest.home % 3 + 1, hold.halfway, hold.options + " --with-local-disks")
+    w.guest.migrate(w.next_host(w.guest.home), hold.halfway, hold.options + " --with-local-disks")
 
 
 @verb(stopped, unlocked, without_ha, words="there", owners=LIBVIRT, points=("lease.", "lock."), is_atomic=True, weight=0,
@@ -172,10 +172,11 @@ def guest_stop(w, step, hold):
 @verb(has_disk, unsaved, lambda w, step: w.guest.nodes or not w.overlays, lambda w, step: storage_of(w.guest.volumes[step.disk]) != "own",
       words="disk alias", weight=2)
 def rescue(w, step, hold):
-    """Boots a second guest from the disk, on the node that is neither the guest's nor its next."""
+    """Boots a second guest from the disk, on another node."""
     second = w.new_guest(300, "rescue", "qemu")
-    second.home, second.volumes = (w.guest.home + 1) % 3 + 1, {step.disk: w.volume_of(step)}
-    if second.home in w.guest.nodes or (w.held and w.held.verb == "migrate" and second.home == w.held_on):
+    second.home, second.volumes = w.third_host(), {step.disk: w.volume_of(step)}
+    is_migrating = w.held and w.held.verb == "migrate" and second.home in (w.held_on, w.next_host(w.held_on))
+    if second.home in w.guest.nodes or is_migrating:
         raise Refused("that node may rightly have the lease")
     second.start()
     checks.guest_writes(w, second)

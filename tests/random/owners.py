@@ -9,7 +9,6 @@ from xml.etree import ElementTree
 
 import pveplugin
 from harness import wait_until
-from namespaces import NODES
 from qemuguest import QEMU, Monitor
 from witness import HOST, LETTERS
 
@@ -43,6 +42,7 @@ def pci_slot(letter):
 class Guest:
     def __init__(self, world, vmid, name):
         self.w, self.vmid, self.name = world, vmid, name
+        self.domain = name  # its name for libvirt; the witness needs a unique one
         self.port = world.witness.port_of(name)
         self.home, self.volumes = 1, {}  # as its configuration said at the last look; letter -> volume id
         self.should_run = self.is_saved = self.has_ha = self.has_autostart = False
@@ -235,13 +235,13 @@ class LibvirtGuest(Guest):
         return f"00000000-0000-4000-8000-{self.vmid:012}"
 
     def virsh(self, verb, words=""):
-        return self.w.sh(self.home, f"virsh {verb} {self.name} {words}".strip())
+        return self.w.sh(self.home, f"virsh {verb} {self.domain} {words}".strip())
 
     def look(self):
         nodes = self.nodes
-        for n in sorted(NODES, key=lambda n: (n not in nodes, n != self.w.witness.last_node.get(self.name))):
+        for n in sorted(self.w.site.nodes, key=lambda n: (n not in nodes, n != self.w.witness.last_node.get(self.name))):
             with contextlib.suppress(FileNotFoundError):
-                domain = ElementTree.parse(f"{self.w.site.top}/n{n}/disk/etc/libvirt/qemu/{self.name}.xml")
+                domain = ElementTree.parse(f"{self.w.site.top}/n{n}/disk/etc/libvirt/qemu/{self.domain}.xml")
                 if domain.findtext("uuid") == self.uuid:
                     self.home = n
                     self.volumes = {disk.find("target").get("dev")[-1]: self.w.volume_at(disk.find("source").get("file"))
@@ -255,7 +255,7 @@ class LibvirtGuest(Guest):
 
     def define(self, n, volumes):
         self.home, self.volumes = n, volumes
-        text = DOMAIN.format(name=self.name, uuid=self.uuid, kit=self.w.site.kit, emulator=shutil.which(QEMU), host=HOST, port=self.port,
+        text = DOMAIN.format(name=self.domain, uuid=self.uuid, kit=self.w.site.kit, emulator=shutil.which(QEMU), host=HOST, port=self.port,
                              disks="".join(self.disk(*item) for item in volumes.items()))
         self.w.sh(n, f"virsh define {self.w.put(f'{self.vmid}.xml', text)}")
 

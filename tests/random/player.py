@@ -8,8 +8,8 @@ import time
 
 import checks
 import faults
+import members  # noqa: F401 (it adds verbs)
 from holds import Unheld
-from namespaces import NODES
 from operations import VERBS
 from owners import Refused
 from world import PAUSE
@@ -135,7 +135,7 @@ class Player:
                 with w.site.power:
                     w.cures.pop(name)()
         if w.sick:
-            for n in NODES:
+            for n in w.site.nodes:
                 w.wait_quorum(n)
             w.wait_linked()
         if self.held:
@@ -162,6 +162,7 @@ class Player:
             w.eventually(*w.postponed.pop(0))
         w.guest.look()
         checks.a_lost_overlay_holds_the_guest_back(w)
+        checks.namesake_is_untouched(w)
         checks.guest_writes(w, w.guest)
         checks.insist(min(self.grace, 20), checks.no_write_is_lost, w)
 

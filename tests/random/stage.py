@@ -18,7 +18,7 @@ from harness import REPO, die_with_parent, in_namespaces, make_mutable, run
 from history import History
 from labsite import LabSite
 from model import Violation
-from namespaces import NODES, Namespaces
+from namespaces import Namespaces
 from player import Player
 from volume_player import VolumePlayer
 from world import Cluster, World
@@ -77,7 +77,8 @@ def make_site(order, history):
         return volume_sites.make_site(history, order["top"], order["kit"], order["build"])
     if order["is_lab"]:
         return LabSite(order["top"], order["build"])
-    return Namespaces(history, order["top"], order["kit"], {n: order["old" if f"old{n}" in history.options else "build"] for n in NODES})
+    builds = {n: order["old" if f"old{n}" in history.options else "build"] for n in (1, 2, 3, 4)}
+    return Namespaces(history, order["top"], order["kit"], builds)
 
 
 def perform(order):

@@ -15,7 +15,7 @@ import known
 import model
 import volumes
 from harness import BUILD, main
-from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, History, Step, shrink
+from history import FLAGS, LAYOUTS, OPTIONS, OWNERS, SHAPES, History, Step, shrink
 from model import Run, mismatch
 from operations import VERBS
 
@@ -126,6 +126,11 @@ class Histories(unittest.TestCase):
         for history in (*self.pairs[:50], *(generate.seeded(seed, 5) for seed in range(20))):
             self.assertEqual(History.parse(str(history)), history)
 
+    def test_seeds_have_each_shape_and_change_the_site(self):
+        histories = [generate.seeded(seed, 5) for seed in range(1000, 1060)] + [generate.seeded(1000, 5, is_lab=True)]
+        self.assertLessEqual(set(SHAPES), {option for history in histories for option in history.options})
+        self.assertLessEqual({"join", "leave", "add-lun"}, {step.verb for history in histories for step in history.steps})
+
     def test_a_seed_decides_the_history(self):
         self.assertEqual(generate.seeded(5, 10), generate.seeded(5, 10))
         self.assertNotEqual(generate.seeded(5, 10), generate.seeded(6, 10))
@@ -137,6 +142,7 @@ class Histories(unittest.TestCase):
 
     def test_the_written_histories_have_all_verbs(self):
         histories = [*map(History.parse, known.lines_of("tours") + known.lines_of("mended")), *(entry.history for entry in known.load())]
+        histories += map(History.parse, known.lines_of("shape-tours"))
         histories.append(generate.year(1, 52, is_lab=True))
         self.assertEqual({step.verb for history in histories for step in history.steps}, {*VERBS, "end"})
 

@@ -11,7 +11,6 @@ from backups import TOOLS
 from harness import wait_until
 from history import LAYOUTS
 from model import Violation
-from namespaces import NODES
 from owners import GUESTS, Refused, format_of
 from witness import Witness
 
@@ -61,6 +60,7 @@ class World(Cluster):
         self.disks = {}  # letter -> model.Disk
         self.witness = Witness(self.disks)
         self.guest = self.new_guest(100, "web")
+        self.namesake = None  # another guest of that name
         self.ids, self.aliases = {}, {}  # storage -> its id; and its second id
         self.numbers = itertools.count(1)
         self.overlays = {}  # letter -> the volume below the overlay of a backup script
@@ -78,14 +78,19 @@ class World(Cluster):
         return GUESTS[owner or self.history.owner](self, vmid, name)
 
     def populate(self):
-        for n in NODES:
+        for n in self.site.nodes:
             self.wait_quorum(n)
         self.wait_linked()
-        self.site.must(1, "mkdir -p /etc/pve/priv/storaged/managed " + " ".join(f"/etc/pve/nodes/n{n}/qemu-server" for n in NODES))
+        self.site.must(1, "mkdir -p /etc/pve/priv/storaged/managed " + " ".join(f"/etc/pve/nodes/n{n}/qemu-server" for n in self.site.nodes))
         self.guest.define(1, {letter: self.make_disk(1, letter, *kind) for letter, kind in zip("ab", LAYOUTS[self.history.layout])})
         if "ha" in self.history.options:
             self.sh(1, "ha-manager add vm:web")
             self.guest.has_ha = self.guest.should_run = True
+        if "namesake" in self.history.options:
+            self.namesake = self.new_guest(400, "namesake")
+            self.namesake.domain = self.guest.name
+            self.namesake.define(3, {})
+            self.namesake.start()
 
     # --- commands
 
@@ -114,10 +119,20 @@ class World(Cluster):
     # --- nodes
 
     def node_of(self, step):
-        return self.guest.home % len(NODES) + 1 if step.there else self.guest.home
+        return following(self.site.nodes, self.guest.home) if step.there else self.guest.home
+
+    def next_host(self, n):
+        return following(self.site.hosts, n)
+
+    def third_host(self):
+        """Neither the guest's node nor its next, unless there are only two."""
+        second = self.next_host(self.guest.home)
+        return self.next_host(second) if len(self.site.hosts) > 2 else second
 
     def healthy(self):
-        return max(n for n in NODES if n != self.sick)
+        """A node that can take the guest."""
+        taken = self.namesake and self.namesake.home
+        return max(n for n in self.site.hosts if n not in (self.sick, taken))
 
     def faults_mark(self):
         return None if self.sick else self.n_faults
@@ -128,8 +143,9 @@ class World(Cluster):
 
     def wait_linked(self):
         """Until then, most commands would be refused, and test nothing."""
-        for n in NODES:
-            self.wait_for(n, " && ".join(f"pvesm task list --node n{m}" for m in NODES if m != n), "quorum", f"n{n} reaches the other nodes")
+        for n in self.site.nodes:
+            calls = " && ".join(f"pvesm task list --node n{m}" for m in self.site.nodes if m != n)
+            self.wait_for(n, calls, "quorum", f"n{n} reaches the other nodes")
 
     # --- storages and volumes
 
@@ -197,6 +213,10 @@ class World(Cluster):
         self.sh(n, f"pvesm activate {volume} && qemu-img convert -n --target-is-zero -t none -O {format_of(path)} {self.site.scratch}/data {path}"
                    f" && pvesm deactivate {volume}")
         return model.Disk(run)
+
+
+def following(nodes, n):
+    return min((other for other in nodes if other > n), default=min(nodes))
 
 
 def storage_of(volume):

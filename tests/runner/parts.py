@@ -33,6 +33,8 @@ COMMANDS = {  # parts that are no file
     "random/model": "tests/random/run --model dir dir-chain rbd --tours --seed 1 --operations 60 --jobs 2",
     "random/pairs": "tests/random/run --pairs --sample 50 --jobs 3",
     "random/seeds": "tests/random/run --tours --seed 196 207 --operations 10 --patient --jobs 2",
+    "random/shapes": "tests/random/run --shapes --jobs 2",
+    "random/lab-shapes": "tests/random/run --shapes --lab",
     "random/year": "tests/random/run --year 13",
     "table": "tests/run --verify",
     "unit-optimized": "make check-unit",
