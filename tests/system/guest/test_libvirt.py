@@ -665,7 +665,8 @@ class Libvirt(ClusterTest):
     def test_the_records_of_a_silent_libvirtd_count(self):
         d, libvirtd = self.n1.d, self.libvirtds[self.n2]
         self.virsh(self.n2, "define", self.domain)
-        web = {"vmid": 0, "guest": "web", "name": "web", "node": "n2", "type": "qemu", "volumes": [self.volid]}
+        web = {"vmid": 0, "guest": "web", "name": "web", "node": "n2", "type": "qemu", "volumes": [self.volid],
+               "uuid": self.virsh(self.n2, "domuuid", "web").out.strip()}
         self.assertEqual(self.n2.d.get("/storage/pool/guests"), [web])
         wait_until(lambda: d.get("/storage/pool/guests") == [web], "it is published")
 
