@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "base/fault.h"
+#include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/fencing/rules.h"
@@ -47,6 +48,16 @@ static const char *pick_agent(const Cutoff *x)
                         return node;
         }
         return c->node;
+}
+
+/* Whether the storage fences by reservation keys. A node that only votes may lack the plugin that would say so. */
+static bool uses_keys(const Cutoff *x)
+{
+        const StorageConfig *s = find_storage(x);
+
+        if (s && (!s->type || !s->type->has_plugin))
+                return storage_get_volume_group(s) && !is_user(x, job_get_core(x->job)->node);
+        return fencing_step_is_offered(s, "fence-register");
 }
 
 /* Adds that node's key to `params`, which may be NULL. */
@@ -350,7 +361,7 @@ static int pass(const char *point, struct storaged_error *err)
 /* *params: those of an earlier attempt, or NULL; replaced if the storage may have been changed. */
 static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, struct storaged_error *err)
 {
-        bool has_keys = fencing_step_is_offered(find_storage(x), "fence-register");
+        bool has_keys = uses_keys(x);
         AUTO_JSON *answer = NULL, *ours = NULL;
         int r = has_keys ? register_others(x, err) : cutoff_check_own_access(x, err);
 
@@ -446,17 +457,32 @@ static bool is_last(const Cutoff *x)
         return true;
 }
 
+/* Undoes the fence of one row. The agent is asked even if this node lacks the storage's plugin. */
+static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        json_object *params = json_get(row, "params");
+        int r;
+
+        if (!json_object_is_type(params, json_type_object))
+                return 0;
+        if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
+                return error_oom(err);
+        r = act(x, pick_agent(x), "unfence", params, NULL, &why);
+        /* An interrupted attempt also leaves parameters for a type that can't fence. */
+        if (r == -EOPNOTSUPP && !json_get(row, "method") && !fencing_step_is_offered(find_storage(x), "unfence"))
+                return 0;
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+}
+
 int cutoff_revert(const Cutoff *x, struct storaged_error *err)
 {
-        json_object *params = json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params");
         int r = 0;
 
         if (!find_storage(x))
                 job_log(x->job, "%s: the storage is no longer defined; undo the fence there by hand", x->storage);
-        else if (json_object_is_type(params, json_type_object) && fencing_step_is_offered(find_storage(x), "unfence"))
-                r = json_add_string(params, "last", is_last(x) ? "1" : "0") < 0
-                            ? error_set(err, -ENOMEM, "out of memory")
-                            : act(x, pick_agent(x), "unfence", params, NULL, err);
+        else
+                r = revert_row(x, fenced_get_row(x->roster->fenced, x->node, x->storage), err);
         if (r >= 0)
                 r = pass("cutoff.reverted", err);
         if (r >= 0)
@@ -471,7 +497,7 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
 
         if (r >= 0 && json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && fencing_step_is_offered(find_storage(x), "fence-register"))
+        if (r >= 0 && uses_keys(x))
                 r = register_others(x, err); /* fails if the reservation is against this side */
         return r < 0 ? r : act(x, pick_agent(x), "unfence", params, NULL, err);
 }
@@ -486,8 +512,7 @@ int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
         CutoffProof proof;
         int r;
 
-        if (!fencing_step_is_offered(find_storage(&x), "fence-register") || !find_storage(&x)->is_shared ||
-            !membership_is_cluster(job_get_core(j)->members))
+        if (!uses_keys(&x) || !find_storage(&x)->is_shared || !membership_is_cluster(job_get_core(j)->members))
                 return 0;
         r = job_roster_lock(j, &roster, err);
         if (r < 0)

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "core/config/foreign.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
@@ -30,6 +31,8 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
 
         if (!s)
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", step->storage);
+        if ((!s->type || !s->type->has_plugin) && !storage_is_foreign(c->schema, s))
+                return storage_refuse_unserved(c->schema, s, c->node, err);
         if (!fencing_step_is_offered(s, step->action))
                 return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);
         if (json_add_string(args, "action", step->action) < 0 ||

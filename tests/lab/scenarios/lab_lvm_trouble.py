@@ -102,6 +102,14 @@ class Trouble(ThinCase):
         self.until(1, "! corosync-quorumtool -l | grep -w n2")
         self.assertIn("ibm: fenced by", self.run_on(1, "pvesm fence n2 --yes 2>&1"))
 
+    def test_8_a_node_without_the_plugin_extends_and_ends_the_fence(self):
+        def reserved():
+            return ["Key=" in self.run_on(1, f"sg_persist -r /dev/mapper/{san.wwid(lun)}") for lun in (1, 2)]
+        self.run_on(3, f"pvesm vg extend {san.wwid(2)} --vgname ibm")
+        self.assertEqual(reserved(), [True, True])
+        self.run_on(3, "pvesm unfence n2 --force")
+        self.assertEqual(reserved(), [False, False])
+
 
 if __name__ == "__main__":
     main()

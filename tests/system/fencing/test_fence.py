@@ -55,6 +55,18 @@ class Fence(FenceCase):
         self.n1.d.pvesm("unfence", "n3")
         self.n3.d.pvesm("activate", self.n3.d.alloc("plain"))
 
+    def test_a_node_without_the_plugin_unfences_through_another_one(self):
+        self.hook()
+        self.n1.d.pvesm("fence", "n3")
+        os.mkdir(self.tmp + "/no-plugins")
+        self.n2.d.stop()
+        self.n2.start("--plugin-dir", self.tmp + "/no-plugins")
+        self.wait_reachable(self.n2)
+        self.denied("sx: NOT UNFENCED: storage 'sx': no plugin", "unfence", "n3", "--force", on=self.n2)
+        self.n1.d.pvesm("set", "sx", "--nodes", "n1,n3")
+        self.n2.d.pvesm("unfence", "n3", "--force")
+        self.assertFalse(self.n3.d.post("/nodes/n3/fence-step", storage="sx", action="fence-try", params="{}")["refused"])
+
     def test_read_only_export(self):
         conf = Path(self.server, "ganesha.conf")
         conf.write_text(conf.read_text().replace("Access_Type = RW", "Access_Type = RO"))
