@@ -171,14 +171,19 @@ static uint64_t count_node_votes(const Membership *m)
         return membership_count_votes(m, true) + membership_count_votes(m, false);
 }
 
-/* Whether somebody has lowered the expected votes, with any program. Corosync raises them when the nodes return. */
-static bool is_lowered_by_hand(const Membership *m, const PulseBeat *beat)
+/* Notes that somebody has lowered or restored the expected votes, with any program. */
+static void follow_expected_votes(Membership *m, const PulseBeat *beat)
 {
         const uint64_t configured = m->list.expected_votes > 0 ? m->list.expected_votes : count_node_votes(m);
 
         if (m->list.is_last_man_standing || m->list.allows_downscale) /* then Corosync lowers them, too */
-                return false;
-        return beat->is_quorate && beat->expected > 0 && beat->expected < configured;
+                return;
+        if (beat->expected >= count_node_votes(m)) {
+                VEC_EACH (n, &m->list.nodes)
+                        n->is_unexpected = false;
+        } else if (beat->is_quorate && beat->expected > 0 && beat->expected < configured) {
+                membership_note_lowered_votes(m);
+        }
 }
 
 static void on_beat(void *userdata, const PulseBeat *beat)
@@ -190,8 +195,8 @@ static void on_beat(void *userdata, const PulseBeat *beat)
         m->is_pulse_majority = beat && beat->is_quorate && is_most(m, beat->threshold);
         if (pulse_beat_is_majority(beat, membership_get_majority(m)))
                 m->pulse_usec = beat->usec;
-        if (beat && is_lowered_by_hand(m, beat))
-                membership_note_lowered_votes(m);
+        if (beat)
+                follow_expected_votes(m, beat);
         if (m->is_silent != was_silent)
                 log_warning("cluster: %s", beat ? "Corosync delivers messages again"
                                                 : "Corosync delivers no messages, no quorum until it does");

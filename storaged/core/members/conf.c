@@ -376,6 +376,8 @@ static int check_voters(const Core *c, uint64_t expected, struct storaged_error 
 static int set_expected(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *votes = json_get_string(args, "expected");
+        const uint64_t expected = coroconf_get_number(args, "expected", 0);
+        Membership *members = job_get_core(j)->members;
         AUTO_JSON *conf = NULL;
         int r = job_conf_read(j, &conf, err);
 
@@ -388,8 +390,9 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
                 return r;
         r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r < 0)
-                return check_voters(job_get_core(j), coroconf_get_number(args, "expected", 0), err) ?: r;
-        membership_note_lowered_votes(job_get_core(j)->members);
+                return check_voters(job_get_core(j), expected, err) ?: r;
+        if (expected < membership_count_votes(members, true) + membership_count_votes(members, false))
+                membership_note_lowered_votes(members);
         log_warning("the expected votes were set to %s by hand", votes);
         return 0;
 }

@@ -84,8 +84,14 @@ static int check_missing_nodes(const Core *c, const char *group, struct storaged
                 if (m->is_online)
                         continue;
                 node = describe_node(c, m, group, fenced);
-                /* A node that was taken out of `nodes` still grows the disks of its running guests. */
-                node.uses_group |= !vg_is_used_on(c->config, group, c->node);
+                /*
+                 * A node that was taken out of `nodes` still grows the disks of its running guests. The other nodes
+                 * need no proof about such a node, so one that has stopped may be writing again.
+                 */
+                if (!vg_is_used_on(c->config, group, c->node)) {
+                        node.uses_group = true;
+                        node.has_stopped = false;
+                }
                 if (!vg_majority_excludes(&node, &side))
                         return error_set(err, -EROFS,
                                          "this side of the cluster has no majority, and node '%s' may be changing "

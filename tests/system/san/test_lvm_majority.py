@@ -65,6 +65,16 @@ class TwoNodes(ClusterfsTest):
         self.n1.d.pvesm("cluster", "expected", 1)
         self.assertTrue(self.may_change(self.n1))
 
+    def test_expecting_all_votes_is_no_proof(self):
+        self.link(False)
+        self.wait_members(1, self.n1)
+        self.n1.d.pvesm("cluster", "expected", 2)
+        self.assertFalse(self.may_change(self.n1))
+        self.n1.d.pvesm("cluster", "expected", 1)
+        self.assertTrue(self.may_change(self.n1))
+        self.n1.d.pvesm("cluster", "expected", 2)
+        wait_until(lambda: not self.may_change(self.n1), "the administrator's word is taken back")
+
     def test_a_fence_counts_only_if_the_lun_has_proved_it(self):
         self.link(False)
         self.wait_members(1, self.n1)
@@ -100,6 +110,18 @@ class TwoNodes(ClusterfsTest):
             n.start(env=self.lockd.env)
         self.wait_members(1, *self.nodes)
         self.assertEqual([self.may_change(n) for n in self.nodes], [False, False])
+
+    def test_a_node_that_is_not_listed_does_not_rely_on_a_clean_stop(self):
+        self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", "vm-100-disk-0", "ibm")
+        self.n1.d.pvesm("set", "ibm", "--nodes", "n1")
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.link(False)
+        self.n1.start(env=self.lockd.env)
+        self.wait_members(1, *self.nodes)
+        self.assertTrue(self.may_change(self.n1))
+        with self.assertRaisesRegex(AssertionError, "has no majority"):
+            self.n2.d.post("/nodes/n2/actions/lvm/skip-set", vgname="ibm")
 
     def test_the_advice_of_a_complete_cluster(self):
         self.assertIn("thin disks stop growing", self.n1.d.pvesm("set", "ibm", "--thin", 1).err)
