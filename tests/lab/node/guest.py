@@ -33,7 +33,9 @@ RESIDENT = ("127.0.0.1", 7001)
 IMAGE = "/share/counter.img"
 PACE = 509  # where counter.S has it
 WRAP = bytes.fromhex("6683e03f")  # and eax, 63
-QEMU = ["qemu-system-x86_64", "-M", "pc", "-accel", "tcg,tb-size=16", "-m", "16", "-nodefaults", "-display", "none", "-no-reboot", "-boot", "a"]
+# Under emulation, QEMU before 9.0 can miss changed pages in a migration if the memory is a multiple of 256 KiB.
+MEMORY = "16392k"
+QEMU = ["qemu-system-x86_64", "-M", "pc", "-accel", "tcg,tb-size=16", "-m", MEMORY, "-nodefaults", "-display", "none", "-no-reboot", "-boot", "a"]
 
 
 def fail(words):
