@@ -1,9 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The main job on three nodes with a LUN, DLM and NFS, in one boot: allocate, activate, move.
+"""The main job on three nodes with Debian's defaults, a LUN and NFS, in one boot: set up, allocate, activate, move.
 
-Then a thin disk grows, takes a snapshot, migrates and fails over. This lab is part of the gate, so it repeats nothing:
-lab_lvm.py migrates by commands, and lab_fence.py fences by hand."""
+Then a thin disk grows, takes a snapshot, migrates, starts under AppArmor and fails over. This lab is part of the gate,
+so it repeats nothing: lab_lvm.py migrates by commands, and lab_fence.py fences by hand."""
 import json
 import os
 import shlex
@@ -15,10 +15,11 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import pveplugin
 from harness import REPO, main, wait_until
 from labcase import LabCase
+from labdomain import DomainWords
 from labfence import ALL
 from labguest import GUEST, PATIENCE, Counter, Guest
 from labha import HaWords
-from labkit import nfs
+from labkit import cluster, libvirt, net, nfs, san
 from labmigrate import Moves
 
 THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
@@ -26,15 +27,26 @@ THIN, DEVICE = "ibm:vm-500-disk-0.qcow2", "/dev/ibm/vm-500-disk-0.qcow2"
 UNIT = f"{GUEST} count {DEVICE} > /run/found && {GUEST} start thin {DEVICE}\n"
 
 
-class Smoke(HaWords, Moves, LabCase):
+class Smoke(DomainWords, HaWords, Moves, LabCase):
     KIND = "sm"
-    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--lock", "dlm", "--nfs", "--storaged")
+    UP = ("--nodes", "3", "--luns", "1", "--size", "1024", "--defaults", "--nfs", "--storaged", "--memory", "768M")
 
     def volumes(self, n, storage):
         return [row["volid"] for row in json.loads(self.must(n, f"pvesm list {storage} --output-format json", timeout=PATIENCE))]
 
+    def test_0_the_nodes_become_a_cluster_with_a_san_storage(self):
+        self.must(1, f"set -e; pvecm create lab; {cluster.SLOW_TOKEN}", timeout=PATIENCE)
+        for n in 2, 3:
+            self.must(n, f"pvecm add --token {self.must(1, 'pvecm token')}", timeout=PATIENCE)
+        self.pvesm(1, f"add iscsi array --portal {net.PORTALS[0]} --portals {net.PORTALS[2]} --target {san.TARGET} --content none")
+        self.pvesm(1, "lun scan")
+        self.assertEqual(san.paths(self.lab, 1), {}, "Debian's multipathd maps no LUN by itself")
+        self.pvesm(1, f"vg add {san.wwid(1)} --vgname ibm")
+        self.pvesm(1, "add lvm ibm --vgname ibm")
+        wait_until(lambda: len(set(self.keys())) == 3 and len(self.keys()) >= 6, "a key on both paths of each node", PATIENCE, 1)
+        self.assertFalse(self.is_reserved())
+
     def test_1_a_volume_is_seen_by_all_and_active_on_one(self):
-        self.create_group("dlm")
         volume = self.alloc(1, 100)
         wait_until(lambda: all(self.volumes(n, "ibm") == [volume] for n in ALL), "all nodes list the volume", 120, 0.5)
         self.must(3, "mkdir /etc/pve/priv/lock/storage-ibm")  # as if n3 had died in an allocation
@@ -92,7 +104,14 @@ class Smoke(HaWords, Moves, LabCase):
         self.assertTrue(0 < in_snapshot < guest.count(3))
         self.plugin(3, "deactivate_volumes")
 
-    def test_4_ha_restarts_its_guest_after_a_power_cut(self):
+    def test_4_libvirt_starts_a_thin_disk_with_a_snapshot_under_apparmor(self):
+        libvirt.up(self.lab, [2])
+        self.define_domain(2, DEVICE)
+        self.must(2, "pvesm guest snapshot add web tuesday && virsh start web --paused", timeout=PATIENCE)
+        self.check_confined(2)
+        self.must(2, "virsh destroy web && virsh undefine web", timeout=PATIENCE)
+
+    def test_5_ha_restarts_its_guest_after_a_power_cut(self):
         def runs(n):
             return self.on(n, "test -S /run/thin.qmp")[0] == 0
         self.begin(watchdog_s=30)
