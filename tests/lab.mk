@@ -2,7 +2,7 @@
 # COUNT_SCALE: a tenth in check and check-lab, all of them in soak.
 LAB_JOBS ?= 2
 
-.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc lab-zfs lab-nvme
+.PHONY: check-lab soak-lab lab-root lab-node lab-ceph lab-filers lab-systemd lab-fc lab-zfs lab-nvme lab-site
 
 lab-root: lab-node lab-ceph lab-filers lab-systemd lab-fc ## build the lab's root file systems (cached outside the checkout)
 
@@ -17,6 +17,9 @@ lab-zfs lab-nvme: lab-%:
 
 lab-systemd:
 	$(Q)tests/lab/systemd/disks > /dev/null || [ $$? = 77 ]
+
+lab-site:
+	$(Q)tests/lab/site-prepare || [ $$? = 77 ]
 
 lab-fc:
 	$(Q)tests/lab/lab --name fcsave fc prepare || [ $$? = 77 ]

@@ -1,0 +1,192 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two stories on Debian 13 as it is shipped: a new site, and an upgrade from the previous release (docs/internals/lab.md)."""
+import json
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+import debs
+from harness import REPO, main
+from labkit import cluster, systemd
+from labsite import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
+from manual import Manual
+
+PREVIOUS_COMMIT, PREVIOUS_VERSION = "efb497d7256b557b86c7574da8a2c121490eb97c", "0.4.0"
+VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
+
+
+class Steps(SiteCase):
+    """What both stories do."""
+    STARTS_GUEST = "virsh start"  # the last of the manual's commands that create a guest
+
+    def install_packages(self):
+        for words in "./storaged-clusterfs_", "./storaged-libvirt_", "./storaged-iscsi_":
+            self.everywhere(self.manual.command("install.md", words))
+
+    def create_cluster(self):
+        self.sh(1, "chpasswd", f"root:{ROOT_PASSWORD}\n")
+        self.follow(1, "install.md", "pvecm create")
+        self.sh(1, cluster.SLOW_TOKEN)
+
+    def join_two_nodes(self):
+        for n in 2, 3:
+            self.follow(n, "install.md", f"--link0 10.0.0.{n}", f"{ROOT_PASSWORD}\nyes\n")
+
+    def add_san_storage(self):
+        for command in self.manual.passage("install.md", "pvesm scan iscsi", "pvesm add lvm"):
+            self.sh(1, command, CHAP_SECRET + "\n")
+
+    def create_guest(self):
+        """guests.md shows a raw disk, and says how a thin one differs."""
+        self.follow(1, "thin.md", "--thin 1")
+        commands = self.manual.passage("guests.md", "pvesm alloc", self.STARTS_GUEST)
+        allocate, *install = (command.replace("raw", "qcow2").replace("ibm:vm-100-disk-0", VOLUME) for command in commands)
+        self.sh(1, f"{allocate}; pvesm activate {VOLUME}")
+        self.install_witness(1, DEVICE)
+        self.sh(1, "\n".join([f"pvesm deactivate {VOLUME}", *install]))
+        self.domain_writes(1)
+        self.assertLess(int(self.sh(1, f"blockdev --getsize64 {DEVICE}")), 4 << 30)
+
+    def other_nodes_share_the_storage(self):
+        for n in 2, 3:
+            self.eventually(n, f"pvesm list ibm | grep {VOLUME}")
+            status, output = self.attempt(n, f"pvesm activate {VOLUME}")
+            self.assertNotEqual(status, 0, output)
+            self.assertIn("n1", output)
+
+    def doctor_finds_nothing(self):
+        self.eventually(1, "pvesm doctor --all", 60)
+
+    def take_snapshot(self):
+        self.follow(1, "thin.md", "guest snapshot add")
+        self.assertIn("monday", self.follow(1, "thin.md", "guest snapshot list"))
+        self.domain_writes(1)
+
+    def restart_guest(self):
+        self.sh(1, "pvesm guest stop web")  # it has no operating system that could shut down
+        self.follow(1, "guests.md", "guest start")
+        self.domain_writes(1)
+
+    def migrate_guest(self):
+        self.follow(1, "install.md", "guest migrate")
+        self.domain_writes(2)
+
+    def configuration_is_still_debians(self):
+        self.sh(1, "test ! -e /etc/multipath.conf")
+        changed = self.attempt(1, "dpkg --verify lvm2 multipath-tools apparmor libvirt-daemon-driver-qemu libvirt-daemon-common")
+        self.assertEqual(changed, (0, ""))
+
+
+class NewSite(Steps):
+    def test_from_one_node_to_three_and_back(self):
+        self.play(self.install_packages, self.create_cluster, self.add_san_storage, self.create_guest, self.join_two_nodes,
+                  self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot, self.restart_guest, self.migrate_guest,
+                  self.turn_on_ha, self.fail_over, self.failed_node_returns, self.empty_two_nodes, self.remove_third_node,
+                  self.purge_of_a_member_is_refused, self.remove_second_node, self.purge_removed_nodes, self.last_node_works_alone,
+                  self.configuration_is_still_debians)
+
+    def turn_on_ha(self):
+        self.everywhere("echo options softdog nowayout=0 > /etc/modprobe.d/softdog.conf")  # User-Mode Linux has another default
+        self.everywhere("echo softdog >> /etc/modules; modprobe softdog; sync")
+        self.sh(1, "echo 'watchdog: /dev/watchdog1' >> /etc/pve/cluster.cfg")  # User-Mode Linux has a /dev/watchdog that does not work
+        self.follow(1, "ha.md", "pvesm fencing set")
+        self.follow(1, "ha.md", "ha-manager add vm:web")
+        self.eventually(1, "ha-manager status | grep -F 'vm:web (n2, started)'")
+
+    def find_guest(self):
+        """Waits until HA has started the guest on n1 or n3, and returns that node."""
+        self.eventually(1, "ha-manager status | grep 'vm:web (n[13], started)'", 600)
+        return 1 if "vm:web (n1" in self.follow(1, "ha.md", "ha-manager status") else 3
+
+    def fail_over(self):
+        self.fault("power-cut", 2)
+        self.domain_writes(self.find_guest())
+
+    def failed_node_returns(self):
+        self.fault("boot", 2)
+        self.eventually(2, f"pvesm list ibm | grep {VOLUME}")
+        self.eventually(1, "pvesm cluster upgrade-check")
+        self.assertEqual(self.sh(2, "virsh list --name"), "")
+
+    def empty_two_nodes(self):
+        n = self.find_guest()
+        self.sh(1, self.manual.command("ha.md", "ha-manager remove").replace("vm:db", "vm:web"))
+        self.sh(1, "pvesm fencing set --mode manual")
+        if n != 1:
+            self.sh(n, "pvesm guest migrate web n1 --online")
+        self.domain_writes(1)
+
+    def remove_third_node(self):
+        systemd.power_off(self.lab, 3)
+        self.follow(1, "cluster.md", "pvecm delnode n3")
+
+    def purge_of_a_member_is_refused(self):
+        """Without n2's cluster file system, n1 would lose its quorum."""
+        status, output = self.attempt(2, "apt-get purge -y storaged-clusterfs")
+        self.assertNotEqual(status, 0, output)
+        self.assertIn("pvecm delnode", output)
+
+    def remove_second_node(self):
+        self.sh(1, self.manual.command("cluster.md", "pvecm delnode n3").replace("n3", "n2"))
+        self.assertRegex(self.follow(1, "cluster.md", "pvecm status"), r"(?s)Expected votes: +1\n.*Quorate")
+
+    def purge_removed_nodes(self):
+        def purge(n):
+            self.sh(n, self.manual.quoted("install.md", "systemctl disable --now clusterfs"))
+            self.sh(n, self.manual.quoted("install.md", "apt-get purge storaged-lvm") + " -y")
+            self.follow(n, "install.md", "?source-package")
+            self.assertEqual(self.sh(n, "systemctl list-units --no-legend --state active 'storaged*' 'clusterfs*'"), "")
+            self.sh(n, "test ! -e /usr/sbin/storaged; test ! -e /etc/libvirt/hooks/qemu.d/storaged")
+        self.fault("boot", 3)
+        cluster.on_all((2, 3), purge)
+
+    def last_node_works_alone(self):
+        self.domain_writes(1)
+        self.follow(1, "thin.md", "guest snapshot remove")
+        self.restart_guest()
+        self.doctor_finds_nothing()
+
+
+class Upgrade(Steps):
+    STARTS_GUEST = "virt-install"
+
+    def test_from_the_previous_release(self):
+        self.manual, self.packages = Manual(PREVIOUS_COMMIT), "/share/previous"
+        self.play(self.install_packages, self.create_cluster, self.join_two_nodes, self.add_san_storage, self.create_guest)
+        self.manual, self.packages = Manual(), "/share/current"
+        self.play(self.upgrade_one_by_one, self.other_nodes_share_the_storage, self.doctor_finds_nothing, self.take_snapshot,
+                  self.restart_guest, self.migrate_guest, self.configuration_is_still_debians)
+
+    def version(self, n):
+        return json.loads(self.sh(n, "pvesm version --output-format json"))["version"]
+
+    def upgrade_one_by_one(self):
+        for n in ALL:
+            self.assertEqual(self.version(n), PREVIOUS_VERSION)
+            self.eventually(n, self.manual.command("upgrade.md", "upgrade-check"))
+            files = self.sh(n, "apt list --installed 'storaged*' 2> /dev/null | sed -n 's,\\(.*\\)/.*,./\\1_*.deb,p' | xargs")
+            for command in self.manual.passage("upgrade.md", "apt install", "systemctl restart"):
+                self.sh(n, command.replace("./PACKAGE.deb…", f"-y {files}"))
+            self.assertEqual(self.version(n), debs.version())
+            self.domain_writes(1)
+        self.assertEqual(len(self.witness.of("web")), 1, "the guest was restarted")
+
+
+def run_in_debian_13():
+    """Runs this file again in the root of Debian 13, which has that release's kernel and our packages for it."""
+    status = subprocess.run([f"{REPO}/tests/lab/site-prepare"], check=False).returncode
+    if status == 77:
+        print("skip  lab_site: no root of Debian 13\n0 passed, 0 failed, 1 skipped")
+        return 0
+    if status != 0:
+        return status
+    argv = [f"{REPO}/tools/in-debian", "--deps", "site", "13", os.path.abspath(__file__), *sys.argv[1:]]
+    return os.execve(argv[0], argv, dict(os.environ, STORAGED_TEST_SITE="1"))
+
+
+if __name__ == "__main__":
+    if "STORAGED_TEST_SITE" not in os.environ:
+        sys.exit(run_in_debian_13())
+    main()
