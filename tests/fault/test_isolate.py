@@ -111,6 +111,16 @@ class Two(Isolate):
     def test_two_nodes(self):
         self.whole_way()
 
+    def test_node_keeps_only_the_ceph_keys_of_its_own_storages(self):
+        self.prepare()
+        for user, node in ("vms", "n1"), ("own", "n2"):
+            self.first.d.pvesm("add", "rbd", user, "--username", user, "--nodes", node, "--disable", "1")
+            self.first.path(f"etc/pve/priv/ceph.client.{user}.keyring").write_text("key")
+        self.separate("isolate")
+        wait_until(lambda: self.status(self.node)["state"] == "done", "the node has run its steps", PATIENCE, 0.1)
+        self.assertEqual([path.name for path in self.node.path("etc/pve/priv").glob("*.keyring")], ["ceph.client.own.keyring"])
+        self.assertTrue(self.first.path("etc/pve/priv/ceph.client.vms.keyring").exists())
+
     def test_two_nodes_with_a_device(self):
         self.whole_way(device=True)
 

@@ -179,6 +179,11 @@ static int drop_records_of(Job *j, enum record_kind kind, const char *storage, s
 }
 
 /* A storage that is restricted to the node leaves with it; any other shared one stays. */
+static bool leaves_with(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 1 && strlist_has(&s->nodes, node);
+}
+
 static int drop_records(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -187,10 +192,9 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
 
         for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
-                bool is_leaving = s->nodes.n == 1 && strlist_has(&s->nodes, node);
                 AUTO(freep) char *name = NULL;
 
-                if (s->is_shared && is_leaving != str_eq(node, c->node) &&
+                if (s->is_shared && leaves_with(s, node) != str_eq(node, c->node) &&
                     (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
                         return error_oom(err);
         }
@@ -218,6 +222,37 @@ static int check_alone(Job *j, void *unused, struct storaged_error *err)
             (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster")))
                 return error_set(err, -EBUSY, "node '%s' is still configured for a cluster: see the log of clusterfs",
                                  c->node);
+        return r;
+}
+
+/* Whether the file is the keyring of a Ceph user that none of the node's own storages has. */
+static bool is_foreign_keyring(const Config *config, const char *node, const char *file)
+{
+        const char *rest = str_skip(file, "ceph.client.");
+
+        if (!rest || !str_ends_with(rest, ".keyring"))
+                return false;
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+                const char *user = storage_config_get(s, "username");
+
+                if (user && leaves_with(s, node) && str_eq(str_skip(rest, user), ".keyring"))
+                        return false;
+        }
+        return true;
+}
+
+/* These files outlast the removal of a storage: see core/config/pve-ceph.c. */
+static int drop_ceph_keyrings(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        int r = job_read_config(j, err);
+
+        if (r >= 0)
+                r = job_member_list(j, "/etc/pve/priv", &files, err);
+        VEC_EACH (file, &files)
+                if (r >= 0 && is_foreign_keyring(job_get_core(j)->config, node, *file))
+                        r = remove_entry(j, "/etc/pve/priv", *file, err);
         return r;
 }
 
@@ -273,6 +308,8 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 
         if (r >= 0)
                 r = drop_cluster(j, node, err);
+        if (r >= 0)
+                r = drop_ceph_keyrings(j, node, err);
         if (r >= 0)
                 r = drop_records(j, node, err);
         return r < 0 ? r : renew_identity(j, err);
