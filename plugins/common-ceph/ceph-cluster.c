@@ -396,7 +396,6 @@ static json_object *find_flagged_pool(const CephCluster *c, json_object *map, co
         return NULL;
 }
 
-/* Removing data is a write, too, so it hangs like any other. */
 static bool tell_quota(const CephCluster *c, json_object *map, char *ret, size_t size)
 {
         json_object *pool = find_flagged_pool(c, map, "full_quota");
@@ -404,7 +403,7 @@ static bool tell_quota(const CephCluster *c, json_object *map, char *ret, size_t
 
         if (pool)
                 (void) snprintf(ret, size,
-                                "osd full: pool '%s' has reached its quota, which stops removals, too; raise it with "
+                                "osd full: pool '%s' has reached its quota; raise it with "
                                 "`pvesm ceph pool set %s --quota-%s N`",
                                 name, name, json_get_uint(pool, "quota_max_bytes", 0) ? "bytes" : "objects");
         return pool != NULL;

@@ -148,12 +148,16 @@ static int drop_name(RbdStore *s, const char *name, const char *id)
 }
 
 /* A rename adds the new name, changes the pool's directory, and drops the old name. It may have been interrupted. */
-static int rename_for_removal(RbdStore *s, const Removal *removal, STORAGED_ERR)
+static int rename_for_removal(RbdStore *s, Removal *removal, STORAGED_ERR)
 {
         int r = drop_name(s, removal->image, removal->id);
 
         if (r >= 0)
                 r = rbd_rename(s->io, removal->name, removal->image);
+        if ((r == -EDQUOT || r == -ENOSPC) && trash_put(s, removal) >= 0) { /* a new name needs a new object */
+                removal->image = NULL;
+                return 0;
+        }
         return r < 0 ? image_fail(s, r, "free", removal->name, err) : 0;
 }
 
@@ -200,6 +204,7 @@ int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
 
         if (str_printf(&image, FREED "%s~%s~%s", removal.node, id, name) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
+        STORE_FREEING(s);
         removal.image = image;
         claimed = claim(s, id);
         r = store_fault(s, "rbd.free.checked", err);
@@ -235,6 +240,7 @@ static int finish_removal(RbdStore *s, const Removal *removal, bool only_small, 
 
         if (claimed == -EAGAIN)
                 return REMOVAL_E_LEFT;
+        STORE_FREEING(s);
         if (removal->image) {
                 r = drop_name(s, removal->name, removal->id);
                 if (r < 0)

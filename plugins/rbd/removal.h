@@ -10,7 +10,7 @@ typedef struct Removal {
         const char *name; /* that it had as a volume */
         const char *id;
         const char *node;  /* that has begun the removal */
-        const char *image; /* its present name; NULL: release 0.4.0 or earlier has moved it to the trash */
+        const char *image; /* its present name; NULL: it is in the trash */
 } Removal;
 
 enum {
@@ -20,6 +20,8 @@ enum {
 
 /* trash.c */
 
+/* Marks the image as removed by this node, and moves it to the trash. 0 or -errno. */
+int trash_put(RbdStore *s, const Removal *removal);
 /* Whether a removal by storaged has put the image into the trash; `ret_node` gets the node that did. */
 bool trash_find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char ret_node[static REMOVAL_NODE_MAX]);
 /* Completes or undoes an interrupted move to the trash. 0: the image is in the trash; or REMOVAL_E_UNDONE. */

@@ -95,8 +95,10 @@ int rbdstore_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGE
         r = refuse_own(s, vol, snap, err);
         if (r >= 0)
                 r = store_open(s, err);
-        if (r >= 0)
-                r = store_fault(s, "rbd.delete_snapshot.before", err);
+        if (r < 0)
+                return r;
+        STORE_FREEING(s);
+        r = store_fault(s, "rbd.delete_snapshot.before", err);
         if (r >= 0)
                 r = image_open_whole(s, vol->name, NULL, IMAGE_WRITE, &image, err);
         if (r >= 0)

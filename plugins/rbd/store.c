@@ -68,6 +68,17 @@ int store_open_patiently(RbdStore *s, STORAGED_ERR)
         return 0;
 }
 
+RbdStore *store_begin_freeing(RbdStore *s)
+{
+        rados_set_pool_full_try(s->io);
+        return s;
+}
+
+void store_end_freeing(RbdStore *s)
+{
+        rados_unset_pool_full_try(s->io);
+}
+
 int store_report_read_only(RbdStore *s, const char *pool, storaged_finding_fn fn, void *userdata)
 {
         AUTO(ceph_ioctxp) rados_ioctx_t io = NULL;

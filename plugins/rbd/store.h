@@ -27,6 +27,14 @@ int store_open(RbdStore *s, STORAGED_ERR);
  * wait as long as Ceph takes to replace a hung OSD.
  */
 int store_open_patiently(RbdStore *s, STORAGED_ERR);
+/*
+ * Between these calls, requests don't wait while the pool is full: those that need no space succeed, and the others
+ * fail with -EDQUOT or -ENOSPC. The pool must be open. STORE_FREEING() lasts to the end of its scope.
+ */
+RbdStore *store_begin_freeing(RbdStore *s);
+void store_end_freeing(RbdStore *s);
+DEFINE_CLEANUP(RbdStore *, store_end_freeing)
+#define STORE_FREEING(s) AUTO(store_end_freeingp) __attribute__((unused)) RbdStore *freeing = store_begin_freeing(s)
 /* A finding if the user may not write to that pool. Must be connected, with a watch. */
 int store_report_read_only(RbdStore *s, const char *pool, storaged_finding_fn fn, void *userdata);
 int store_fault(RbdStore *s, const char *name, STORAGED_ERR);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Recognizes what releases up to 0.4.0 have left in the trash. They moved an image there, and then deleted it.
+ * Removals that move an image to the trash, and then delete it. A full pool allows that, but no rename. Releases up to
+ * 0.4.0 removed all images in this way.
  *
  * Administrators use the trash, too, and an image that is marked for removal may still be in use, if the move was
  * interrupted or someone has restored it. So we only delete what a removal on this node has certainly put there: its
@@ -54,6 +55,28 @@ static int take_back(RbdStore *s, const char *name, const char *id)
         if (r >= 0)
                 r = rbd_metadata_remove(image, MARK);
         return r == -ENOENT ? 0 : r;
+}
+
+static int set_mark(RbdStore *s, const Removal *removal)
+{
+        AUTO(image_closep) rbd_image_t image = NULL;
+        char mark[REMOVAL_NODE_MAX];
+        int r = image_open(s, removal->name, NULL, IMAGE_WRITE, &image, NULL);
+
+        (void) snprintf(mark, sizeof(mark), "%s %s", removal->node, removal->id);
+        return r < 0 ? r : rbd_metadata_set(image, MARK, mark);
+}
+
+int trash_put(RbdStore *s, const Removal *removal)
+{
+        int r = set_mark(s, removal);
+
+        if (r < 0)
+                return r;
+        r = rbd_trash_move(s->io, removal->name, DEFERMENT_S);
+        if (r < 0 && is_living(s, removal->name, removal->id) == 1)
+                (void) take_back(s, removal->name, removal->id); /* or the next cleanup does it */
+        return r;
 }
 
 bool trash_find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char ret_node[static REMOVAL_NODE_MAX])

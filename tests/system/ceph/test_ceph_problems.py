@@ -45,11 +45,28 @@ class Problems(CephFsTest):
         self.wait_for("quota", "it is full", lambda row: "POOL_FULL" in row.get("reason", "") and row["avail"] == 0)
         self.assertLessEqual({"POOL_FULL", "STORAGE_FULL"}, self.codes("quota"))
         self.assertIn("--quota-bytes", self.d.pvesm("health", "quota").out)
-        self.assertIn(f"pvesm ceph pool set {pool} --quota-bytes", self.d.pvesm("free", volid, check=False).err)
+        self.assertIn(f"pvesm ceph pool set {pool} --quota-bytes", self.d.pvesm("free", volid, check=False).err)  # Ceph 16 can't create the trash
+        self.assertEqual(self.d.volids("quota"), [volid])
 
         with self.subTest("another pool that hangs is not called full"):
             self.add_rbd("other", self.fresh_pool("other"))
             self.assertIn("paused", self.reason_while_paused("other"))
+
+    def test_removals_make_room_in_a_full_pool(self):
+        pool = self.add_rbd("quota")
+        self.d.pvesm("free", self.d.alloc("quota", 400))  # Ceph 16 creates the trash only now, and needs it for a removal
+        volids = [self.d.alloc("quota", 400, size=size) for size in ("8M", "2G")]
+        for volid in volids:
+            self.inside("qemu-io", "-f", "raw", "-c", "write 0 4M", self.d.path(volid))
+            self.d.pvesm("snapshot", "add", volid, "night")
+        self.set_quota(pool, MiB)
+        self.addCleanup(self.set_quota, pool, 0)
+        self.wait_for("quota", "it is full", lambda row: "POOL_FULL" in row.get("reason", ""))
+        self.d.pvesm("snapshot", "remove", volids[0], "night")
+        for volid in volids:
+            self.d.pvesm("free", volid)
+        self.wait_for("quota", "it has room again", lambda row: row["active"] and "POOL_FULL" not in row.get("reason", ""))
+        self.python("ctx = io(sys.argv[1]); assert not rbd.RBD().list(ctx) + list(rbd.RBD().trash_list(ctx))", pool)
 
     def test_dead_addresses_in_monhost(self):
         self.add_rbd()
