@@ -72,6 +72,7 @@ static BlocklistRecord load_record(CephCluster *c, const char *address)
         AUTO(closep) int fd = -EBADF;
         AUTO_JSON *o = NULL;
         char path[PATH_SIZE], text[RECORD_MAX];
+        BlocklistRecord record;
         ssize_t n;
 
         make_record_path(c, address, path);
@@ -79,9 +80,11 @@ static BlocklistRecord load_record(CephCluster *c, const char *address)
         n = fd < 0 ? -1 : read(fd, text, sizeof(text));
         if (n > 0)
                 o = ceph_mon_parse(text, (size_t) n);
-        return (BlocklistRecord) { .made_s = (int64_t) json_get_uint(o, "made", 0),
-                                   .end_s = (int64_t) json_get_uint(o, "end", 0),
-                                   .is_fence = json_get_bool(o, "fence", false) };
+        record = (BlocklistRecord) { .made_s = (int64_t) json_get_uint(o, "made", 0),
+                                     .end_s = (int64_t) json_get_uint(o, "end", 0),
+                                     .is_fence = json_get_bool(o, "fence", false) };
+        (void) snprintf(record.boot, sizeof(record.boot), "%s", json_get_string(o, "boot") ?: "");
+        return record;
 }
 
 static int store_record(CephCluster *c, const char *address, const BlocklistRecord *record)
@@ -99,8 +102,8 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
         fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd < 0)
                 return -errno;
-        if (dprintf(fd, "{\"made\":%" PRId64 ",\"end\":%" PRId64 ",\"fence\":%d}\n", record->made_s, record->end_s,
-                    record->is_fence) > 0 &&
+        if (dprintf(fd, "{\"made\":%" PRId64 ",\"end\":%" PRId64 ",\"fence\":%d,\"boot\":\"%s\"}\n", record->made_s,
+                    record->end_s, record->is_fence, record->boot) > 0 &&
             fsync(fd) == 0 && rename(temporary, path) == 0)
                 return 0;
         r = -errno;
@@ -193,7 +196,7 @@ static int rely_on_foreign_entry(CephCluster *c, const char *address, const Bloc
 }
 
 /* Ceph ignores the new end of an entry that exists. Removing that entry first would let the node write meanwhile. */
-int blocklist_add(CephCluster *c, const char *address, int64_t seconds, STORAGED_ERR)
+int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR)
 {
         const bool is_fence = seconds == BLOCKLIST_FENCE_S;
         BlocklistEntry entry = { 0 };
@@ -209,9 +212,17 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, STORAGED
         }
         if (entry.owner == BLOCKLIST_ABSENT) {
                 const int64_t now_s = time(NULL);
+                BlocklistRecord record = { now_s, now_s + seconds, is_fence };
 
-                note_entry(c, address, &(BlocklistRecord) { now_s, now_s + seconds, is_fence });
+                (void) snprintf(record.boot, sizeof(record.boot), "%s", boot);
+                note_entry(c, address, &record);
                 return blocklist_command(c, "add", address, seconds, err);
+        }
+        if (entry.record.boot[0] && !str_eq(entry.record.boot, boot)) { /* it now stops the clients of any boot */
+                entry.record.boot[0] = '\0';
+                r = store_record(c, address, &entry.record);
+                if (r < 0)
+                        return error_set(err, r, "can't write %s: %s", RECORD_DIRECTORY, strerror(-r));
         }
         if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) { /* from now on, no reboot lifts it */
                 entry.record.is_fence = true;

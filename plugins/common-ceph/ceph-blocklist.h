@@ -12,6 +12,7 @@
 #define BLOCKLIST_FENCE_S (10 * BLOCKLIST_YEAR_S)
 /* The monitors add a duration to their own clock when a command arrives, so an end differs from the intended one. */
 #define BLOCKLIST_TOLERANCE_S 60
+#define BLOCKLIST_BOOT_SIZE 37 /* of the kernel's boot ID, including the NUL */
 
 enum blocklist_owner {
         BLOCKLIST_ABSENT,   /* the address is not on the list */
@@ -24,6 +25,7 @@ enum blocklist_owner {
 typedef struct BlocklistRecord {
         int64_t made_s, end_s;
         bool is_fence;
+        char boot[BLOCKLIST_BOOT_SIZE]; /* only the clients of this boot had to be stopped; "": all up to `made_s` */
 } BlocklistRecord;
 
 /* The entry for all clients of one address. */
@@ -47,8 +49,11 @@ int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR);
 int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STORAGED_ERR);
 /* Sends `osd blocklist add` or `rm`, and changes no record. `seconds` is 0 for the latter. */
 int blocklist_command(CephCluster *c, const char *operation, const char *address, int64_t seconds, STORAGED_ERR);
-/* Records and adds an entry, unless the address has one. -EBUSY: that is somebody else's, and ends within a day. */
-int blocklist_add(CephCluster *c, const char *address, int64_t seconds, STORAGED_ERR);
+/*
+ * Records and adds an entry, unless the address has one. -EBUSY: that is somebody else's, and ends within a day.
+ * `boot`: as in BlocklistRecord.
+ */
+int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR);
 /* Removes an entry of storaged's, and its record. */
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR);
 

@@ -58,11 +58,18 @@ int ceph_own_address(CephCluster *c, char ret[static CEPH_ADDRESS_MAX], STORAGED
         return r < 0 ? ceph_fail(c, r, err, "get the address of this node's client") : 0;
 }
 
+static bool read_boot_id(char ret[static BLOCKLIST_BOOT_SIZE])
+{
+        AUTO(fclosep) FILE *f = fopen("/proc/sys/kernel/random/boot_id", "re");
+
+        return f && fgets(ret, BLOCKLIST_BOOT_SIZE, f);
+}
+
 int ceph_client_tell(CephCluster *c, const char *const *clients, size_t n, char *ret, size_t size, STORAGED_ERR)
 {
         AUTO_JSON *o = json_object_new_object();
         json_object *list = json_object_new_array();
-        char ip[CEPH_ADDRESS_MAX];
+        char ip[CEPH_ADDRESS_MAX], boot[BLOCKLIST_BOOT_SIZE];
         const char *text;
         int r = ceph_own_address(c, ip, err);
 
@@ -74,6 +81,8 @@ int ceph_client_tell(CephCluster *c, const char *const *clients, size_t n, char 
                 (void) json_object_array_add(list, json_object_new_string(clients[i]));
         (void) json_object_object_add(o, "address", json_object_new_string(ip));
         (void) json_object_object_add(o, "clients", list);
+        if (read_boot_id(boot))
+                (void) json_object_object_add(o, "boot", json_object_new_string(boot));
         text = json_object_to_json_string_ext(o, JSON_C_TO_STRING_PLAIN);
         if (!text || strlen(text) >= size)
                 return error_set(err, -ENAMETOOLONG, "storage '%s': too many clients on this node to record",
@@ -143,13 +152,19 @@ static int fence_clients(CephCluster *c, const char *node, json_object *clients,
         return (int) n;
 }
 
-static int fence_address(CephCluster *c, const char *node, const char *ip, bool may_undo, STORAGED_ERR)
+/*
+ * A node that was reset may have booted again before the takeover, so the entry is only meant for the recorded boot.
+ * Any other node may have opened the image in a later boot without a new record.
+ */
+static int fence_address(CephCluster *c, const char *node, json_object *recorded, bool may_undo, STORAGED_ERR)
 {
+        const char *boot = json_get_bool(recorded, "was-reset", false) ? json_get_string(recorded, "boot") : NULL;
+        const char *ip = json_get_string(recorded, "address");
         char entry[CEPH_ENTRY_MAX];
         int r;
 
         entry_of_address(ip, entry);
-        r = blocklist_add(c, entry, may_undo ? BLOCKLIST_YEAR_S : BLOCKLIST_DAY_S, err);
+        r = blocklist_add(c, entry, may_undo ? BLOCKLIST_YEAR_S : BLOCKLIST_DAY_S, boot ?: "", err);
         if (r < 0)
                 return r;
         c->host->log(c->host->handle, STORAGED_LOG_WARNING, "node '%s': all clients of address %s are fenced%s", node,
@@ -179,7 +194,7 @@ int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_
                 return n;
         may_undo = may_unfence(c);
         if (strcmp(ip, mine) != 0 && (may_undo || n == 0))
-                r = fence_address(c, node, ip, may_undo, err);
+                r = fence_address(c, node, o, may_undo, err);
         else if (n == 0)
                 r = error_set(err, -EBUSY,
                               "storage '%s': can't fence node '%s': it has the same address %s as this node, and none "
@@ -206,12 +221,15 @@ static int boot_time(int64_t *ret)
         return -ENODATA;
 }
 
-/* Whether this node has booted since it was fenced: then the clients that had to be stopped are gone. */
-static bool has_booted_since(int64_t made_s)
+/* Whether a reboot of this node has ended the clients that the entry had to stop. */
+static bool has_booted_since(const BlocklistRecord *record)
 {
+        char boot[BLOCKLIST_BOOT_SIZE];
         int64_t booted_s;
 
-        return boot_time(&booted_s) >= 0 && booted_s >= made_s + CLOCKS_S;
+        if (record->boot[0] && read_boot_id(boot))
+                return !str_eq(boot, record->boot);
+        return boot_time(&booted_s) >= 0 && booted_s >= record->made_s + CLOCKS_S;
 }
 
 int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], STORAGED_ERR)
@@ -238,7 +256,7 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
                                  "storage '%s': blocklisted: this node (%s) is fenced; reboot it, then run "
                                  "`pvesm unfence %s` on another node",
                                  c->storage, ip, c->host->node);
-        has_booted = has_booted_since(entry.record.made_s);
+        has_booted = has_booted_since(&entry.record);
         may_undo = may_unfence(c);
         if (has_booted && may_undo) {
                 (void) snprintf(ret_entry, CEPH_ENTRY_MAX, "%s", address);
@@ -334,7 +352,8 @@ static int change_all(CephCluster *c, const StrList *addresses, bool is_fence, S
                 entry_of_address(addresses->items[i], entry);
                 r = -ETIMEDOUT; /* each change waits for a new map, which may take longer than a command may */
                 for (int k = 0; r == -ETIMEDOUT && k < 3; k++)
-                        r = is_fence ? blocklist_add(c, entry, BLOCKLIST_FENCE_S, err) : unfence_address(c, entry, err);
+                        r = is_fence ? blocklist_add(c, entry, BLOCKLIST_FENCE_S, "", err)
+                                     : unfence_address(c, entry, err);
         }
         return r;
 }

@@ -2,7 +2,8 @@
 #pragma once
 /*
  * Fences the clients of a dead node by the addresses that were recorded while it was running. The record is a JSON
- * object: {"address": "10.0.0.1", "clients": ["10.0.0.1:0/123"]}.
+ * object: {"address": "10.0.0.1", "clients": ["10.0.0.1:0/123"], "boot": ID}. A takeover adds "was-reset" if the node
+ * is known to have been reset or off.
  */
 #include "common-ceph/ceph-cluster.h"
 #include "common/fencing.h"
@@ -24,8 +25,8 @@ int ceph_client_tell(CephCluster *c, const char *const *clients, size_t n, char 
  */
 int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_ERR);
 /*
- * Lifts the entry that a takeover has made for this node's address, if the node has booted since. 1: done; 0: it is not
- * on the list; -ESHUTDOWN: it stays, and `err` says why.
+ * Lifts the entry that a takeover has made for this node's address, if a reboot has ended the clients that it had to
+ * stop. 1: done; 0: it is not on the list; -ESHUTDOWN: it stays, and `err` says why.
  */
 int ceph_unfence_self(CephCluster *c, STORAGED_ERR);
 /* A dry run of this. 1: *ret_entry would be removed. */

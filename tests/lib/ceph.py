@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.join(REPO, "tests", "lab"))
 from labkit import ceph  # noqa: E402
 from labkit.state import Lab, LabError  # noqa: E402
 
+MONITOR = "10.77.0.250"
 SCALE = float(os.environ.get("COUNT_SCALE", "0.1"))  # of the full counts: `make soak-lab` has 1
 
 
@@ -105,6 +106,18 @@ class CephTest(DaemonTest):
         self.d.pvesm("add", "rbd", storage, "--monhost", monhost or " ".join(self.ADDRESSES[:self.CEPH.get("mons", 1)]), "--pool", pool, "--keyring", path,
                      *(w for k, v in props.items() for w in (f"--{k.replace('_', '-')}", v)))
         return pool
+
+
+def start_beside_nodes(test):
+    """Starts a Ceph cluster with the pool rbd for a ClusterTest, and joins their bridges. Its monitor is at MONITOR."""
+    lab = Lab(f"mr{os.getpid()}")
+    lab.own()
+    test.addCleanup(harness.run, os.path.join(REPO, "tests/lab/lab"), "--name", lab.name, "down", check=False)
+    ceph.up(lab, addresses=(MONITOR,), pools=["rbd"])
+    harness.run("ip", "link", "add", "ceph", "type", "veth", "peer", "name", "nodes", "netns", lab.netns)
+    harness.run("ip", "link", "set", "ceph", "master", "br0", "up")
+    harness.run("ip", "-n", lab.netns, "link", "set", "nodes", "master", "br0", "up")
+    return lab
 
 
 def mds_key(text):

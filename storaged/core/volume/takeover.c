@@ -187,8 +187,19 @@ static int confirm_fence(Job *j, VolumeJob *v, const char *node, json_object *pa
         return 0;
 }
 
-static int fence(Job *j, VolumeJob *v, const char *node, struct storaged_error *err)
+/* A plugin that records the holder's boot in "boot" also learns whether that node was reset. */
+static json_object *describe_client(const Takeover *t, const char *node, const char *recorded)
 {
+        json_object *client = json_tokener_parse(recorded);
+
+        if (!json_get(client, "boot") || !was_reset(t, node))
+                return client;
+        return json_with(client, "was-reset", json_object_new_int(1));
+}
+
+static int fence(Job *j, const Takeover *t, const char *node, struct storaged_error *err)
+{
+        VolumeJob *v = t->request;
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = core_find_usable(v->core, v->storage, err);
         const char *client = lease_get_client(&v->records->lease, node);
@@ -199,7 +210,7 @@ static int fence(Job *j, VolumeJob *v, const char *node, struct storaged_error *
                 return s ? 0 : err->code;
         args = TEXTS("volume", v->volname, "node", node);
         if (*client)
-                args = json_with(args, "client", json_tokener_parse(client));
+                args = json_with(args, "client", describe_client(t, node, client));
         r = activation_call(j, v, v->op, "fence", args, NULL, &why);
         if (r < 0)
                 return error_set(err, r, "volume '%s' was not taken over: can't fence node '%s': %s", v->volid, node,
@@ -238,7 +249,7 @@ int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
                 if (!params && was_reset(&t, node) && lease_holds(&v->records->lease, v->core->node) &&
                     lease_has_one_address(&v->records->lease))
                         continue;
-                r = params ? confirm_fence(j, v, node, params, err) : fence(j, v, node, err);
+                r = params ? confirm_fence(j, v, node, params, err) : fence(j, &t, node, err);
         }
         if (r >= 0)
                 r = volume_job_void_holds(j, v, err);

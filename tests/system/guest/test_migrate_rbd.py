@@ -6,25 +6,13 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
-from ceph import Lab, ceph
-from harness import REPO, main, needs_program, run, wait_until
+from ceph import MONITOR, ceph, start_beside_nodes
+from harness import main, needs_program, wait_until
 from migrating import Migrating
-
-MONITOR = "10.77.0.250"
 
 
 @needs_program("mmdebstrap")
 class Rbd(Migrating):
-    def start_ceph(self):
-        """Its bridge is joined to that of the nodes."""
-        self.ceph = Lab(f"mr{os.getpid()}")
-        self.ceph.own()
-        self.addCleanup(run, os.path.join(REPO, "tests/lab/lab"), "--name", self.ceph.name, "down", check=False)
-        ceph.up(self.ceph, addresses=(MONITOR,), pools=["rbd"])
-        run("ip", "link", "add", "ceph", "type", "veth", "peer", "name", "nodes", "netns", self.ceph.netns)
-        run("ip", "link", "set", "ceph", "master", "br0", "up")
-        run("ip", "-n", self.ceph.netns, "link", "set", "nodes", "master", "br0", "up")
-
     def login(self, user):
         command = {"prefix": "auth get-or-create", "entity": "client." + user, "caps": ["mon", "profile rbd", "osd", "profile rbd"]}
         Path(self.tmp, user).write_text(ceph.command(self.ceph, command)[0][0]["key"], "ascii")
@@ -32,7 +20,7 @@ class Rbd(Migrating):
 
     def test_the_target_gets_the_new_user(self):
         """The target has never had the old user's key."""
-        self.start_ceph()
+        self.ceph = start_beside_nodes(self)
         self.n1.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, *self.login("old"))
         self.add_guest()
         disk = Path(self.tmp, "disk.xml")

@@ -10,7 +10,9 @@ import sys
 import threading
 import time
 import unittest
+from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
+from ceph import MONITOR, ceph, start_beside_nodes
 from cluster import ClusterTest, cluster_is_possible
 from harness import die_with_parent, main, needs_program, wait_until
 from qemuguest import QemuGuest, write_conf
@@ -277,7 +279,7 @@ class Enforced(Claims):
 
 
 @unittest.skipUnless(cluster_is_possible(), "needs root and corosync")
-class Dead(Claims):
+class LosingNode(Claims):
     arguments = ("--gone-after", "12")
 
     def lose_n3(self):
@@ -299,6 +301,53 @@ class Dead(Claims):
             with open(f"{self.shared}/{name}", "w", encoding="ascii") as f:
                 json.dump(status, f)
 
+
+@needs_program("mmdebstrap")
+class OnCeph(LosingNode):
+    def blocklist(self):
+        return list(ceph.command(self.ceph, {"prefix": "osd dump"})[0]["blocklist"])
+
+    def pretend_reboot(self, volid):
+        """Makes the volume's lease one of an earlier boot."""
+        boot = Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
+        lease, = Path(self.shared).glob(f"**/leases/**/*{volid.split(':')[1]}*")
+        lease.write_text(lease.read_text().replace(boot, boot[::-1]))
+
+    def test_a_node_that_was_reset_before_the_takeover_needs_no_second_reboot(self):
+        self.ceph = start_beside_nodes(self)
+        self.n1.d.pvesm("add", "rbd", "kube", "--monhost", MONITOR, "--keyring", self.ceph.share + "/ceph/keyring")
+        wait_until(lambda: "kube" in str(self.n3.d.get("/storage")), "n3 sees the storage")
+        first, of_this_boot, by_hand, last = volids = [self.n3.d.alloc("kube", vmid) for vmid in range(101, 105)]
+        for volid in volids:
+            self.n3.d.pvesm("activate", volid)
+        self.lose_n3()
+        self.fence_by_ha("active")
+        for volid in first, by_hand, last:
+            self.pretend_reboot(volid)
+
+        def recover(volid):
+            write_conf(self.shared, 101, f"virtio0: {volid}\n", "n1")
+            self.n1.d.post(self.n1.d.at("kube", "/activate"), volume=volid, reclaim=1)
+
+        def assert_stays_fenced():
+            self.n3.start()
+            wait_until(lambda: "reboot it" in self.n3.d.status("kube").get("reason", ""), "n3 asks for a reboot")
+            self.n3.d.kill()
+            entry, = self.blocklist()
+            ceph.command(self.ceph, {"prefix": "osd blocklist", "blocklistop": "rm", "addr": entry})
+
+        recover(first)
+        recover(of_this_boot)  # its watchdog has failed
+        assert_stays_fenced()
+        wait_until(lambda: self.n1.d.pvesm("activate", by_hand, "--force", check=False).rc == 0, "n3 counts as gone", 60, 1)
+        assert_stays_fenced()
+        recover(last)
+        self.assertEqual(len(self.blocklist()), 1)
+        self.n3.start()
+        wait_until(lambda: self.n3.d.status("kube")["active"], "n3 has its storage again", 30, 0.2)
+
+
+class Dead(LosingNode):
     def test_fencing_by_ha_ends_the_wait(self):
         self.lose_n3()
         self.fence_by_ha("active")
