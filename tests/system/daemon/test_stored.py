@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import MiB, REPO, main, run, wait_until
 
-DATA = os.path.join(REPO, "tests/data/first-release")
+DATA = os.path.join(REPO, "tests/data/state/0.1.0")
 POOL = "/run/pool"  # as it was there: /run is the test's own
 LUN = "36000000000000000000000000ab00002"
 HELD, MOVING, LOCKED = (f"pool:{vmid}/vm-{vmid}-disk-0.raw" for vmid in (100, 101, 102))
