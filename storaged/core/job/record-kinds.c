@@ -411,7 +411,7 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                      .flags = RECORD_OPAQUE },
         [RECORD_LVM_DEVICES] = { .place = RECORD_ON_NODE,
                                  .path = "lvm-devices",
-                                 ABOUT("san", "0.1.0", "The devices that storaged has added to LVM's devices file."),
+                                 ABOUT("san", "0.1.0", "Says that storaged has made LVM's devices file."),
                                  FATE(KEPT, KEPT),
                                  .flags = RECORD_OPAQUE },
         [RECORD_NEW_POOL] = { .path = "priv/ceph/*.creating",

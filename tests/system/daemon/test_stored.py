@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Two nodes start from the disks of two nodes of the first release whose power had failed (tests/upgrade/record): its database, tasks,
+"""Two nodes start from the disks of two nodes of an earlier release whose power had failed (tests/upgrade/record): its database, tasks,
 leases, ticket, certificates, locks and journal are understood."""
 import os
 import sys
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from clusterfs import ClusterfsTest, clusterfs_is_possible
 from harness import MiB, REPO, main, run, wait_until
 
-DATA = os.path.join(REPO, "tests/data/state/0.1.0")
+DATA = os.path.join(REPO, "tests/data/state")
 POOL = "/run/pool"  # as it was there: /run is the test's own
 LUN = "36000000000000000000000000ab00002"
 HELD, MOVING, LOCKED = (f"pool:{vmid}/vm-{vmid}-disk-0.raw" for vmid in (100, 101, 102))
@@ -21,6 +21,7 @@ INTERRUPTED = "interrupted: storaged was stopped while the task ran"
 
 @unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
 class Stored(ClusterfsTest):
+    flavour = "0.1.0"
     n_nodes = 2
 
     def start_all(self, *args):
@@ -30,7 +31,7 @@ class Stored(ClusterfsTest):
             with open(path, "wb") as f:
                 f.truncate(MiB)
         for n in self.nodes:
-            run("tar", "-xf", os.path.join(DATA, f"{n.name}.tar.xz"), "-C", n.root)
+            run("tar", "-xf", os.path.join(DATA, self.flavour, f"{n.name}.tar.xz"), "-C", n.root)
         # The nodes come back right after the power failure: by today's date, the ticket would have expired.
         failed_at = os.path.getmtime(os.path.join(self.nodes[0].root, "var/lib/clusterfs/clusterfs.db-wal"))
         return super().start_all(*args, env=self.wrong_clock(failed_at + 10 - time.time()))
@@ -39,11 +40,11 @@ class Stored(ClusterfsTest):
         return [(r["node"], r["exclusive"]) for r in node.d.get(f"/nodes/{node.name}/storage/pool/holders", volume=volume)]
 
     def ends(self, node):
-        """{(type, id): how it ended} of a node's tasks, asked of the other one: their certificates are from the first release, too."""
+        """{(type, id): how it ended} of a node's tasks, asked of the other one: their certificates are from that release, too."""
         other = next(n for n in self.nodes if n is not node)
         return {(t["type"], t["id"]): t.get("status") for t in other.d.get(f"/nodes/{node.name}/tasks")}
 
-    def test_what_the_first_release_stored_is_understood(self):
+    def test_what_the_release_stored_is_understood(self):
         n1, n2 = self.start_all()
         definitions = {s["storage"]: s for s in n1.d.get("/storage")}
         self.assertEqual((definitions["pool"]["path"], definitions["pool"]["shared"]), (POOL, 1))
@@ -59,10 +60,15 @@ class Stored(ClusterfsTest):
         wait_until(lambda: self.holders(n1, MOVING) == [("n2", 1)], "n2 alone holds what was being moved to it")
         self.assertEqual(self.ends(n1), {("export", "100/vm-100-disk-0.raw"): "OK", ("import", "202/vm-202-disk-0.raw"): INTERRUPTED,
                                          ("lunremove", LUN): INTERRUPTED})
-        self.assertEqual(self.ends(n2), {("import", "200/vm-200-disk-0.raw"): "OK", ("import", "201/vm-201-disk-0.raw"):
-                                         'storage "pool": the stream ends within its first 8 bytes, which tell the size'})
+        ends = self.ends(n2)
+        self.assertRegex(ends.pop(("import", "201/vm-201-disk-0.raw")),
+                         '^storage "pool": the stream ends within its first 8 bytes, which (tell|contain) the size$')
+        self.assertEqual(ends, {("import", "200/vm-200-disk-0.raw"): "OK"})
         wait_until(lambda: f"lunremove:{LUN}" in n1.d.log, "the removal of the LUN goes on from its journal")
 
+
+for release in sorted(set(os.listdir(DATA)) - {Stored.flavour}):
+    globals()[release] = type(release, (Stored,), {"flavour": release})
 
 if __name__ == "__main__":
     main(namespace=True)

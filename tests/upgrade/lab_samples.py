@@ -1,0 +1,58 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Makes an old release write the records that need a SAN. record-samples runs this with that release's build."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from harness import main, run
+from labthin import Filler, ThinCase
+from labkit import san
+
+CAPTURE = os.environ["STORAGED_CAPTURE"]
+WANTED = " ".join(os.readlink(link) for link in os.scandir(f"{CAPTURE}/wanted"))
+POST = """python3 -c '
+import http.client, socket, sys
+api = http.client.HTTPConnection("localhost")
+api.sock = socket.socket(socket.AF_UNIX)
+api.sock.connect("/run/storaged/api.sock")
+api.request("POST", sys.argv[1], "&".join(sys.argv[2:]), {"Content-Type": "application/x-www-form-urlencoded"})
+answer = api.getresponse()
+sys.exit(0 if answer.status == 200 else answer.read())
+' /api2/json"""
+
+
+class San(ThinCase):
+    KIND = "sa"
+    UP = ("--nodes", "1", "--luns", "2", "--size", "1024", "--lock", "sanlock" if "host-ids" in WANTED else "none", "--cluster")
+
+    def setUp(self):
+        run("cp", "-a", CAPTURE, f"{self.lab.share}/capture")
+        self.run_on(1, "sed 's/ --node-grace 20//' /share/node/storaged-up | sh")  # 0.1.0 lacks that option
+        self.addCleanup(run, "cp", "-a", f"{self.lab.share}/capture/copies", CAPTURE)
+
+    def use_thin_disk(self):
+        self.run_on(1, "pvesm set ibm --thin 1 --thin-step 16")
+        guest = Filler(self, self.alloc(1, 100, "64M"), 1)
+        self.run_on(1, f"{POST}/nodes/n1/storage/ibm/activate volume={guest.volume} pid=$$ sync=1; "
+                       f"{POST}/nodes/n1/storage/ibm/room volume={guest.volume}")
+        guest.start(1)
+        self.run_on(1, f"pvesm guest snapshot add {guest.name} first")
+
+    def test_story(self):
+        self.run_on(1, f"pvesm lun allow {san.wwid(1)}")
+        if "lib/storaged/leases" in WANTED:
+            self.run_on(1, "pvesm alloc local 101 vm-101-disk-0.raw 1M; pvesm activate local:101/vm-101-disk-0.raw")
+        if "host-ids" in WANTED:
+            self.on_lun(1, (1,), f"pvesm lun create-vg {san.wwid(1)} --vgname locked --locking sanlock")
+        if any(word in WANTED for word in ("setups", "vg-writers", "loans", "snapshots")):
+            self.run_on(1, f"{POST}/cluster/lun-setups wwid={san.wwid(2)} vgname=ibm locking=none; "
+                           "timeout 200 sh -c 'until pvesm status --storage ibm | grep -qw active; do sleep 5; done'")
+        if "loans" in WANTED or "snapshots" in WANTED:
+            self.use_thin_disk()
+        self.run_on(1, "sed -i '/global_filter\\|use_devicesfile/d' /etc/lvm/lvm.conf; pvesm vg guard; "
+                       "sh /share/capture/copy-state guarded /etc/pve/storage.cfg")
+
+
+if __name__ == "__main__":
+    main()
