@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import debs
 from harness import REPO, main
 from labkit import cluster, systemd
-from labsite import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
+from sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from manual import Manual
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "efb497d7256b557b86c7574da8a2c121490eb97c", "0.4.0"
