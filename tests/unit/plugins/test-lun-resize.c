@@ -69,6 +69,14 @@ int daemon_tell(const char *command, unsigned timeout_ms, struct storaged_error 
         return answer;
 }
 
+/* The LUN of these tests has no path that has missed the rescan. */
+int act_park_path(Act *a, const char *dev)
+{
+        (void) a;
+        fail_msg("path %s was parked", dev);
+        return -EIO;
+}
+
 uint64_t work_now_ms(void)
 {
         now_ms += 1000;
