@@ -54,5 +54,5 @@ def has_one_lun(w, step):
 def add_lun(w, step, hold):
     """The disk's volume group gains a LUN. A large volume then fills the first LUN, so that the disk soon grows onto the new one."""
     n, storage = w.node_of(step), storage_of(w.guest.volumes[step.disk])
-    must_succeed(w, n, f"pvesm lun scan && pvesm vg extend {storage} {w.site.add_lun(storage)}")
+    must_succeed(w, n, f"pvesm lun scan && pvesm vg extend {w.site.add_lun(storage)} --vgname {storage}")
     w.sh(n, f"pvesm alloc {w.ids[storage]} 700 vm-700-disk-0 {w.site.free_mib_of_first_lun(storage)}M --format raw")
