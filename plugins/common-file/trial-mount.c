@@ -66,7 +66,9 @@ int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const 
                 return r;
         }
         r = remove_place(path, err);
-        return r < 0 ? r : TAKE_FD(root);
+        if (r < 0)
+                return r;
+        return TAKE_FD(root);
 }
 
 int filestore_mount_for_trial(FileStore *fs, int (*mount)(FileStore *fs, const char *path, STORAGED_ERR), STORAGED_ERR)

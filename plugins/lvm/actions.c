@@ -502,7 +502,9 @@ static int list_unskipped(Act *a)
         AUTO(lvm_stop_common) Lvm l = { 0 };
         int r = open_group(a, &l);
 
-        return r < 0 ? r : skip_list_lacking(&l, a->answer, a->err);
+        if (r < 0)
+                return r;
+        return skip_list_lacking(&l, a->answer, a->err);
 }
 
 static int list_host_volumes(Act *a)
@@ -510,7 +512,9 @@ static int list_host_volumes(Act *a)
         AUTO(lvm_stop_common) Lvm l = { 0 };
         int r = open_group(a, &l);
 
-        return r < 0 ? r : skip_list_host_volumes(&l, a->answer, a->err);
+        if (r < 0)
+                return r;
+        return skip_list_host_volumes(&l, a->answer, a->err);
 }
 
 static int set_skip_flags(Act *a)
@@ -526,7 +530,9 @@ static int clear_skip_flags(Act *a)
         AUTO(lvm_stop_common) Lvm l = { 0 };
         int r = open_group(a, &l);
 
-        return r < 0 ? r : skip_change(&l, false, "", a->answer, a->err);
+        if (r < 0)
+                return r;
+        return skip_change(&l, false, "", a->answer, a->err);
 }
 
 static int drop_hints(Act *a)

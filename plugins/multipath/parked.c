@@ -70,7 +70,9 @@ static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
         r = work_write(rescan, "1", DEADLINE_MS, a->err);
         if (r >= 0)
                 r = tell_multipathd("add", disk->dev, a->err);
-        return r < 0 ? r : 1;
+        if (r < 0)
+                return r;
+        return 1;
 }
 
 static int add_name(void *names, int dir, const char *name, uint64_t inode)

@@ -83,5 +83,7 @@ int rbdstore_try_logins(RbdStore *s, STORAGED_ERR)
         STORE_WATCH(s, "reach pool '%s'", s->pool);
         s->cluster.is_stale = true; /* the key may be newer than the connection */
         r = store_open(s, err);
-        return r < 0 ? r : logins_report(s, fail_with_finding, err);
+        if (r < 0)
+                return r;
+        return logins_report(s, fail_with_finding, err);
 }

@@ -64,7 +64,9 @@ static int set_mark(RbdStore *s, const Removal *removal)
         int r = image_open(s, removal->name, NULL, IMAGE_WRITE, &image, NULL);
 
         (void) snprintf(mark, sizeof(mark), "%s %s", removal->node, removal->id);
-        return r < 0 ? r : rbd_metadata_set(image, MARK, mark);
+        if (r < 0)
+                return r;
+        return rbd_metadata_set(image, MARK, mark);
 }
 
 int trash_put(RbdStore *s, const Removal *removal)

@@ -79,7 +79,9 @@ int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret,
             json_add_string(args, "xml", xml) < 0)
                 return error_oom(err);
         r = job_domain_call(j, "read-event", NULL, args, &answer, err);
-        return r < 0 ? r : complete(j, answer, ret, err);
+        if (r < 0)
+                return r;
+        return complete(j, answer, ret, err);
 }
 
 /* --- what ties it to its node */

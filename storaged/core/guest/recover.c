@@ -241,7 +241,9 @@ static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
         VEC_EACH (volume, &rec->volumes)
                 if (r >= 0 && volume->lease != NEED_LEASE_READ)
                         r = take_volume(j, rec, volume->volid, err);
-        return r < 0 ? r : job_superseded_note(j, rec->guest, err);
+        if (r < 0)
+                return r;
+        return job_superseded_note(j, rec->guest, err);
 }
 
 static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
@@ -255,7 +257,9 @@ static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
                 job_log(j, "WARN: %s", why.text);
         if (r >= 0)
                 r = job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err);
-        return r < 0 ? r : job_domain_publish(j, name, err);
+        if (r < 0)
+                return r;
+        return job_domain_publish(j, name, err);
 }
 
 /* The lock keeps two nodes from recovering one guest at the same time. */
@@ -271,7 +275,9 @@ static int recover_locked(Job *j, Recovery *rec, struct storaged_error *err)
                 r = read_guest(j, rec, err);
         if (r >= 0)
                 r = check(j, rec, err);
-        return r < 0 ? r : bring_here(j, rec, err);
+        if (r < 0)
+                return r;
+        return bring_here(j, rec, err);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)

@@ -63,7 +63,9 @@ static int store(const Core *c, const Autostart *a, struct storaged_error *err)
         int r = load(c, &stored, err);
 
         next.queued = stored.queued;
-        return r < 0 ? r : store_all(c, &next, err);
+        if (r < 0)
+                return r;
+        return store_all(c, &next, err);
 }
 
 static bool is_queued(const Core *c, const char *uuid)
@@ -188,7 +190,9 @@ static int finish(const Core *c, Autostart *a, const Guest *g, struct storaged_e
         if (!strlist_has(&a->tried, g->name) && strlist_adds(&a->tried, g->name) < 0)
                 return error_oom(err);
         r = store(c, a, err);
-        return r < 0 ? r : dequeue(c, g->uuid, err);
+        if (r < 0)
+                return r;
+        return dequeue(c, g->uuid, err);
 }
 
 static bool is_waiting(const Core *c, const Autostart *a, const StrList *links, const Guest *g)

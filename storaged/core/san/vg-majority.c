@@ -28,7 +28,9 @@ static int has_stop_record(const Core *c, const char *node)
         AUTO(freep) char *path = NULL;
         int r = record_path(&c->paths, RECORD_STOPPED_NODE, node, &path);
 
-        return r < 0 ? r : fs_glance_exists(path);
+        if (r < 0)
+                return r;
+        return fs_glance_exists(path);
 }
 
 /* Returns a new reference to the fenced nodes, or NULL. */

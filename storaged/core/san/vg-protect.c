@@ -209,7 +209,9 @@ int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged
                 return error_oom(err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
                 r = job_record_write_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], except, NULL, err);
-        return r < 0 ? r : change_flags(j, vg, nodes, except, err);
+        if (r < 0)
+                return r;
+        return change_flags(j, vg, nodes, except, err);
 }
 
 int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err)

@@ -209,7 +209,9 @@ int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_
                 return error_set(err, -EEXIST, "'%s' is already the HA resource %s: rename it with virsh domrename",
                                  name, s.policy.resources[other].section->id);
         r = apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err);
-        return r < 0 ? r : write_texts(j, &s, &t, err);
+        if (r < 0)
+                return r;
+        return write_texts(j, &s, &t, err);
 }
 
 /* --- commands */

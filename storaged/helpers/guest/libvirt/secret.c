@@ -134,7 +134,9 @@ int secrets_renew(virConnect *connection, const char *storage, const char *keyri
                 if (belongs_to(secrets.items[i], user))
                         r = secret_store_ceph_key(connection, virSecretGetUsageID(secrets.items[i]), keyring, user,
                                                   err);
-        return r < 0 ? r : (int) secrets.n;
+        if (r < 0)
+                return r;
+        return (int) secrets.n;
 }
 
 /* The next <secret> in document order, or NULL. */
