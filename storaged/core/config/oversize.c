@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/config/oversize.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 
 #include "base/str.h"
 
-#define FILES_MAX 32
+#define FILES_MAX 32 /* that are too large at the same time; further ones are not listed */
 
 typedef struct Reading {
-        const char *file;
+        char file[128];
         size_t exceeded_limit; /* 0: the file was not too large */
 } Reading;
 
@@ -25,17 +25,29 @@ static int describe(const Reading *reading, struct storaged_error *err)
                          reading->file, reading->exceeded_limit >> 10);
 }
 
+/* The file's entry, or else an unused one; NULL if there is neither. */
+static Reading *find_entry(const char *file)
+{
+        Reading *unused = NULL;
+
+        for (size_t i = 0; i < FILES_MAX; i++) {
+                if (readings[i].exceeded_limit == 0)
+                        unused = &readings[i];
+                else if (str_eq(readings[i].file, file))
+                        return &readings[i];
+        }
+        return unused;
+}
+
 int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err)
 {
-        const Reading reading = { file, result == -EFBIG ? limit : 0 };
-        size_t i = 0;
+        Reading reading = { .exceeded_limit = result == -EFBIG ? limit : 0 }, *entry;
 
+        (void) snprintf(reading.file, sizeof(reading.file), "%s", file);
         (void) pthread_mutex_lock(&mutex);
-        while (readings[i].file && !str_eq(readings[i].file, file)) {
-                i++;
-                assert(i < FILES_MAX);
-        }
-        readings[i] = reading;
+        entry = find_entry(reading.file);
+        if (entry)
+                *entry = reading;
         (void) pthread_mutex_unlock(&mutex);
         return describe(&reading, err);
 }

@@ -7,7 +7,7 @@
 
 /*
  * Notes the result of reading a file that may have `limit` bytes. If that result is -EFBIG, returns it with a message
- * that names the limit. Otherwise returns 0. `file` is a string literal, and `err` may be NULL.
+ * that names the limit. Otherwise returns 0. `err` may be NULL.
  */
 int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err);
 /* Calls `fn` with that message for each file that was too large when it was last read. */
