@@ -556,7 +556,9 @@ static void warn_of_unknown_nodes(const Edit *e, json_object *list)
 {
         const StorageConfig *s = config_find(e->after, e->id);
 
-        for (size_t i = 0; s && i < s->nodes.n; i++) {
+        if (!s || !pairs_get(&e->pairs, "nodes"))
+                return;
+        for (size_t i = 0; i < s->nodes.n; i++) {
                 const char *node = s->nodes.items[i];
                 AUTO(freep) char *text = NULL;
 
