@@ -522,7 +522,9 @@ static int set_skip_flags(Act *a)
         AUTO(lvm_stop_common) Lvm l = { 0 };
         int r = open_group(a, &l);
 
-        return r < 0 ? r : skip_change(&l, true, arg(a, "except") ?: "", a->answer, a->err);
+        if (r < 0)
+                return r;
+        return skip_change(&l, true, arg(a, "except") ?: "", a->answer, a->err);
 }
 
 static int clear_skip_flags(Act *a)

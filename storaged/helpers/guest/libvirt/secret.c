@@ -242,7 +242,8 @@ static int remove_unless_used(virConnect *connection, virSecret *secret, json_ob
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainFreep) virDomain *domain = domains[i];
 
-                r = r < 0 ? r : add_if_user(domain, secret, users, err);
+                if (r >= 0)
+                        r = add_if_user(domain, secret, users, err);
         }
         if (r < 0 || json_object_array_length(users) > n_users)
                 return r;
