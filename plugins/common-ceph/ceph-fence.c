@@ -5,8 +5,9 @@
  *
  * An entry for a whole address stops every client of the node, including a QEMU that was started after the record. But
  * the node stays fenced until the entry is removed, which `profile rbd` doesn't allow. If the storage's user may remove
- * it, the entry lasts a year, and the node removes it itself after a reboot; otherwise it lasts a day. An entry for a
- * single client may last forever, because a new client has another address (its nonce).
+ * it, the entry lasts a year; otherwise it lasts a day. After a reboot, the node removes the entry itself, as that user
+ * or as client.admin. An entry for a single client may last forever, because a new client has another address (its
+ * nonce).
  *
  * Only entries that storaged has made are ever lifted; see ceph-blocklist.h.
  */
@@ -193,7 +194,7 @@ int ceph_fence(CephCluster *c, const char *node, const char *recorded, STORAGED_
         if (n < 0)
                 return n;
         may_undo = may_unfence(c);
-        if (strcmp(ip, mine) != 0 && (may_undo || n == 0))
+        if (strcmp(ip, mine) != 0 && (may_undo || n == 0 || json_get_bool(o, "is-incomplete", false)))
                 r = fence_address(c, node, o, may_undo, err);
         else if (n == 0)
                 r = error_set(err, -EBUSY,
@@ -232,10 +233,25 @@ static bool has_booted_since(const BlocklistRecord *record)
         return boot_time(&booted_s) >= 0 && booted_s >= record->made_s + CLOCKS_S;
 }
 
+/* Removes an entry as client.admin. If `address` is NULL, only checks that this node could do so. */
+static int lift_as_admin(const CephCluster *c, const char *address, STORAGED_ERR)
+{
+        AUTO(ceph_cluster_deinit) CephCluster admin = { 0 };
+        int r = ceph_fence_find_admin(c, &admin, err);
+
+        if (r < 0)
+                return r;
+        CEPH_WATCH(&admin.watch, CEPH_LONG_MS, "use the blocklist");
+        r = ceph_cluster_connect(&admin, err);
+        if (r < 0)
+                return r;
+        return address ? blocklist_lift(&admin, address, err) : check_right(&admin, "rm", err);
+}
+
 int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], STORAGED_ERR)
 {
         BlocklistEntry entry = { 0 };
-        char ip[CEPH_ADDRESS_MAX], address[CEPH_ENTRY_MAX], rest[320] = "then it is unfenced automatically";
+        char ip[CEPH_ADDRESS_MAX], address[CEPH_ENTRY_MAX], rest[320] = "it is unfenced automatically";
         bool has_booted, may_undo;
         int r = ceph_own_address(c, ip, err);
 
@@ -257,7 +273,7 @@ int ceph_unfence_check(CephCluster *c, char ret_entry[static CEPH_ENTRY_MAX], ST
                                  "`pvesm unfence %s` on another node",
                                  c->storage, ip, c->host->node);
         has_booted = has_booted_since(&entry.record);
-        may_undo = may_unfence(c);
+        may_undo = may_unfence(c) || lift_as_admin(c, NULL, NULL) >= 0;
         if (has_booted && may_undo) {
                 (void) snprintf(ret_entry, CEPH_ENTRY_MAX, "%s", address);
                 return 1;
@@ -280,7 +296,7 @@ int ceph_unfence_self(CephCluster *c, STORAGED_ERR)
 
         if (r <= 0)
                 return r;
-        r = blocklist_lift(c, address, err);
+        r = may_unfence(c) ? blocklist_lift(c, address, err) : lift_as_admin(c, address, err);
         if (r < 0)
                 return r;
         c->host->log(c->host->handle, STORAGED_LOG_WARNING,

@@ -3,7 +3,7 @@
 /*
  * Fences the clients of a dead node by the addresses that were recorded while it was running. The record is a JSON
  * object: {"address": "10.0.0.1", "clients": ["10.0.0.1:0/123"], "boot": ID}. A takeover adds "was-reset" if the node
- * is known to have been reset or off.
+ * is known to have been reset or off, and "is-incomplete" if the guest's client may be missing from the list.
  */
 #include "common-ceph/ceph-cluster.h"
 #include "common/fencing.h"

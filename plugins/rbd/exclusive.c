@@ -271,6 +271,9 @@ static int add_present(RbdStore *s, const char *name, const char *ip, json_objec
 /*
  * A guest that was restarted after the record has a new client. So we also fence present clients with the node's
  * address. They can't belong to the new holder, unless the nodes share an address.
+ *
+ * If no client was recorded, the whole address is fenced, too. That entry may end after a day, so the present clients
+ * still need their own.
  */
 static int fence_recorded(RbdStore *s, const char *name, const char *node, const char *recorded, STORAGED_ERR)
 {
@@ -280,11 +283,19 @@ static int fence_recorded(RbdStore *s, const char *name, const char *node, const
         char mine[CEPH_ADDRESS_MAX];
         int r = ceph_own_address(&s->cluster, mine, err);
 
-        /* If no client was recorded, the whole address is fenced. */
-        if (r >= 0 && ip && strcmp(ip, mine) != 0 && json_object_is_type(clients, json_type_array) &&
-            json_object_array_length(clients) > 0)
+        if (r < 0)
+                return r;
+        if (!ip || str_eq(ip, mine) || !json_object_is_type(clients, json_type_array))
+                return ceph_fence(&s->cluster, node, recorded, err);
+        if (json_object_array_length(clients) > 0)
                 r = add_present(s, name, ip, clients, err);
-        return r < 0 ? r : ceph_fence(&s->cluster, node, o ? json_object_to_json_string(o) : recorded, err);
+        else if (json_add_bool01(o, "is-incomplete", true) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        else /* the address can be fenced even if the image can't be read */
+                (void) add_present(s, name, ip, clients, NULL);
+        if (r < 0)
+                return r;
+        return ceph_fence(&s->cluster, node, json_object_to_json_string(o), err);
 }
 
 int rbdstore_fence(void *self, STORAGED_VOL, const char *node, const char *client, STORAGED_ERR)

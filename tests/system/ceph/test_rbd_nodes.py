@@ -187,7 +187,10 @@ class Nodes(CephNodes):
         self.activate(self.n1)
         w = self.frozen_writer()
         self.take_over()
-        self.assertEqual(self.blocklist(), ["10.77.1.1:0/0"])
+        address, client = self.blocklist()
+        self.assertEqual(address, "10.77.1.1:0/0")
+        self.assertRegex(client, r"^10\.77\.1\.1:0/[1-9]")
+        self.mon("osd blocklist", blocklistop="rm", addr=address)  # as after a day
         self.assert_harmless(w)
 
     def test_without_the_right_to_undo_the_recorded_client_alone_is_fenced(self):
@@ -262,6 +265,16 @@ class Nodes(CephNodes):
         self.pretend_reboot()
         self.wait_reason("took over from it; an administrator must run `ceph osd blocklist rm 10.77.1.1:0/0`")
         self.mon("osd blocklist", blocklistop="rm", addr="10.77.1.1:0/0")
+        self.n1.settled("kube", "active")
+
+    def test_a_rebooted_node_lifts_its_entry_with_the_key_of_the_administrator(self):
+        self.use_plain_user()
+        Path(self.n1.root, "etc/pve/priv/ceph.client.admin.keyring").write_text(self.admin_keyring(), "utf-8")
+        self.fence_n1()
+        self.wait_reason("reboot it, then it is unfenced automatically")
+        self.assertEqual(self.blocklist(), ["10.77.1.1:0/0"])
+        self.pretend_reboot()
+        wait_until(lambda: not self.blocklist(), "n1 takes its old entry away", 60, 0.2)
         self.n1.settled("kube", "active")
 
     def test_a_fenced_node_is_repaired_after_its_boot_only(self):
