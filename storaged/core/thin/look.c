@@ -187,6 +187,8 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->written -= MIN(f->written, json_get_uint(asked, "written", 0));
         f->is_exact |= d->is_measured && end > f->end;
         f->end = MAX(f->end, end);
+        if (f->is_exact)
+                thin_note_trend(&f->trend, f->end, now_usec());
         f->above = json_get_uint(row, "above", 0);
         d->is_written = d->is_drive = true;
         d->is_cached = json_get_bool(row, "cached", false);

@@ -25,12 +25,24 @@ static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
         return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
 }
 
-/* The headroom stays an eighth of the data below the bound, or a fast guest's disk would grow in tiny pieces. */
+/*
+ * Returns the room for ten minutes. An extension only adds what the bound leaves beyond that room, and each one costs
+ * a segment. So the room comes close to the bound only if that gives a steadily growing image its full ten minutes:
+ * the extensions then get larger by half each time. Any other disk stays an eighth of its data further away.
+ */
+static uint64_t get_headroom(const ThinFill *f, const ThinPace *p)
+{
+        const uint64_t for_peak = MIN(f->rate * HEADROOM_S, get_used(f) / 8 * 3 + p->step);
+        const uint64_t for_trend = f->trend.rate * HEADROOM_S;
+
+        if (for_trend > get_used(f) / 2 + p->step)
+                return for_peak;
+        return MAX(for_peak, for_trend);
+}
+
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
 {
-        uint64_t headroom = MIN(f->rate * HEADROOM_S, get_used(f) / 8 * 3 + p->step);
-
-        return MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : headroom);
+        return MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : get_headroom(f, p));
 }
 
 bool thin_is_urgent(const ThinFill *f, const ThinPace *p)
@@ -90,6 +102,17 @@ bool thin_needs_look(const ThinFill *f, const ThinPace *p)
 bool thin_may_overflow(const ThinFill *f)
 {
         return f->size >= f->limit && f->end + f->written + f->n_writes * THIN_WRITE_COST + IN_FLIGHT >= f->size;
+}
+
+void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec)
+{
+        if (t->usec == 0 || end < t->end)
+                *t = (ThinTrend) { .usec = usec, .end = end };
+        if (usec - t->usec < RATE_MEMORY_USEC)
+                return;
+        t->rate = (end - t->end) * 1000 / ((usec - t->usec) / USEC_PER_MSEC);
+        t->usec = usec;
+        t->end = end;
 }
 
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec)

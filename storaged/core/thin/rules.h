@@ -17,6 +17,12 @@ typedef struct ThinPace {
         uint64_t extent;     /* the unit of a volume's size */
 } ThinPace;
 
+/* How fast an image really grows. Unlike the peak rate, this counts neither bursts nor overwrites. */
+typedef struct ThinTrend {
+        uint64_t rate;      /* bytes a second, over the last period of at least a minute */
+        uint64_t usec, end; /* when the present period began, and the image's end at that time */
+} ThinTrend;
+
 /* All in bytes. */
 typedef struct ThinFill {
         uint64_t size, limit;       /* of the device: now, and at most */
@@ -25,9 +31,10 @@ typedef struct ThinFill {
         uint64_t above;             /* in a backup's overlays, which will be merged into it */
         uint64_t rate;              /* a second; the recent peak */
         uint64_t written, n_writes; /* since QEMU, or the kernel for it, was last asked */
-        bool is_exact;              /* QEMU has written at `end`, so no earlier guest has got further */
-        bool is_blind;              /* QEMU does not answer, or does not report this device */
-        bool is_space_short;        /* the group has no space for growth that is not urgent */
+        ThinTrend trend;
+        bool is_exact;       /* QEMU has written at `end`, so no earlier guest has got further */
+        bool is_blind;       /* QEMU does not answer, or does not report this device */
+        bool is_space_short; /* the group has no space for growth that is not urgent */
 } ThinFill;
 
 /* The room at which the disk grows: ten minutes at the guest's rate, as far as the bound on its size allows. */
@@ -50,6 +57,8 @@ bool thin_needs_look(const ThinFill *f, const ThinPace *p);
 /* Whether the next write may pass the end of a device that has its full size, as after clusters have leaked. */
 bool thin_may_overflow(const ThinFill *f);
 
+/* Notes that the image reaches to `end` at that time. */
+void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
 /* A peak counts at once, and is forgotten slowly. */
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
 uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);

@@ -45,6 +45,27 @@ static void a_guest_always_has_room_for_ten_minutes(void **state)
         assert_true(thin_is_urgent(&f, &pace));
 }
 
+static void ten_minutes_are_kept_as_soon_as_they_fit_the_bound(void **state)
+{
+        (void) state;
+        for (uint64_t rate = 2 * MIB; rate <= GIB; rate *= 2) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = rate };
+                unsigned n = 0;
+
+                for (uint64_t usec = 1; f.size < f.limit; usec += USEC_PER_SEC / 4, f.end += rate / 4) {
+                        uint64_t wanted;
+
+                        thin_note_trend(&f.trend, f.end, usec);
+                        wanted = thin_get_wanted(&f, &pace);
+                        n += wanted > 0;
+                        f.size = wanted ?: f.size;
+                        if (f.size < f.limit && 600 * rate <= f.end / 2 + GIB)
+                                assert_in_range(f.size, f.end + 600 * rate, f.end + f.end / 2 + 2 * GIB);
+                }
+                assert_in_range(n, 1, 64);
+        }
+}
+
 /* plugins/common-lvm/reserve.c keeps metadata for that many. */
 static void the_fastest_guest_takes_at_most_64_segments(void **state)
 {
@@ -186,6 +207,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_margin_follows_the_rate_and_the_delay),
                 cmocka_unit_test(a_guest_always_has_room_for_ten_minutes),
+                cmocka_unit_test(ten_minutes_are_kept_as_soon_as_they_fit_the_bound),
                 cmocka_unit_test(the_fastest_guest_takes_at_most_64_segments),
                 cmocka_unit_test(a_full_size_disk_is_watched_only_near_its_end),
                 cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
