@@ -24,6 +24,11 @@ bool release_is_announced(const Core *c, const char *node)
         return json_get_bool(json_get(c->node_records, node), "volume-locks", false);
 }
 
+bool release_is_absent(const Core *c, const char *node)
+{
+        return c->node_records && !json_get(c->node_records, node) && !json_get(old_versions, node);
+}
+
 bool releases_are_announced(const Core *c)
 {
         size_t n = 0;

@@ -18,6 +18,9 @@
 bool release_is_too_old(const char *version);
 
 bool release_is_announced(const Core *c, const char *node);
+/* Whether no storaged is known to have run on the node: it has no record, and has not answered as a node that is too
+ * old. */
+bool release_is_absent(const Core *c, const char *node);
 /* Whether all other members are announced, including those that are offline. */
 bool releases_are_announced(const Core *c);
 /* A member that has last run a release before this one, or none yet; else NULL. */

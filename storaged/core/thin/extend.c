@@ -207,7 +207,7 @@ static bool do_all_writers_mark(Job *j, const char *storage)
         const Core *c = job_get_core(j);
         AUTO(freep) char *twins = NULL;
 
-        if (!volume_locks_are_agreed(c) || !unleased_can_be_active(c, config_find(c->config, storage)))
+        if (!volume_locks_are_agreed_on(c, storage) || !unleased_can_be_active(c, config_find(c->config, storage)))
                 return false;
         return !schema_is_beside_pve(c->schema) ||
                (group_name_lock(c, storage, "", &twins) >= 0 && !twins && job_managed_get(j, storage, &ignored) > 0);

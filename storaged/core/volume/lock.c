@@ -7,10 +7,12 @@
 
 #include "base/macro.h"
 #include "cluster/membership.h"
+#include "core/config/foreign.h"
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
 #include "core/storage/group.h"
 #include "core/storage/twins.h"
+#include "core/storage/vg-nodes.h"
 #include "wire/volname.h"
 
 typedef struct LockPlan {
@@ -28,6 +30,28 @@ static void plan_deinit(LockPlan *p)
 bool volume_locks_are_agreed(const Core *c)
 {
         return membership_is_cluster(c->members) && membership_is_settled(c->members) && releases_are_announced(c);
+}
+
+/* Whether some program on the node may change the group: storaged, or Proxmox VE if a storage lists the node. */
+static bool may_change_group(const Core *c, const char *node, const char *vg)
+{
+        if (!release_is_absent(c, node))
+                return true;
+        return schema_is_beside_pve(c->schema) && vg_is_used_on(c->config, vg, node);
+}
+
+bool volume_locks_are_agreed_on(const Core *c, const char *storage)
+{
+        const char *vg = storage_get_volume_group(config_find(c->config, storage));
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        if (!vg)
+                return volume_locks_are_agreed(c);
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_local && !release_is_announced(c, m->name) && may_change_group(c, m->name, vg))
+                        return false;
+        return membership_is_cluster(c->members) && membership_is_settled(c->members);
 }
 
 /*
@@ -90,7 +114,7 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                 r = strlist_adds(&storages, storage);
         if (r >= 0 && has_own_lock)
                 r = add_names(ret, &storages, volname_canonical(volname));
-        if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed(c))))
+        if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage))))
                 return r;
         return add_names(ret, &storages, NULL)
                        ?: group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);

@@ -25,5 +25,7 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
                     struct storaged_error *err);
 /* Whether all members are known to respect the locks and holds of volumes. If not, the storage's lock is taken, too. */
 bool volume_locks_are_agreed(const Core *c);
+/* The same for one storage. On a volume group, members that can't change the group don't count. */
+bool volume_locks_are_agreed_on(const Core *c, const char *storage);
 /* For cluster_locks_set_breakable(). */
 bool volume_lock_is_breakable(void *core, const char *name);

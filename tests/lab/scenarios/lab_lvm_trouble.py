@@ -70,6 +70,17 @@ class Trouble(ThinCase):
         finally:
             self.run_on(2, "udevadm control --start-exec-queue")
 
+    def test_4_a_disk_grows_while_the_lock_is_held_and_a_voter_has_never_run_storaged(self):
+        lock = "/etc/pve/priv/lock/storage-ibm"
+        guest = self.filler(113, 24)
+        self.run_on(3, "pkill -F /run/storaged.pid; pidwait -F /run/storaged.pid || true; rm /etc/pve/priv/storaged/fencing/node-n3.json")
+        self.addCleanup(self.run_on, 3, "/share/node/storaged-up --plugin-dir /run/plugins")
+        self.until(2, f"mkdir {lock}")
+        self.addCleanup(self.run_on, 2, f"rmdir {lock}")
+        self.run_on(2, f"setsid sh -c 'while sleep 10 && test -d {lock}; do touch -c {lock}; done' > /dev/null 2>&1 < /dev/null &")
+        guest.start(1)
+        guest.finish()
+
     def test_5_a_disk_with_leaked_clusters_grows_beyond_its_full_size(self):
         guest = self.filler(112, 20, size="24M", burst=4)
         image = ('json:{"driver":"qcow2","file":{"driver":"blkdebug","inject-error":[{"event":"l2_update"}],'
