@@ -144,20 +144,49 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
         return 0;
 }
 
-/* Each node must answer: it would not boot if a volume in its fstab got the flag. */
-static int list_host_volumes(Job *j, const char *vg, const StrList *nodes, StrList *ret, struct storaged_error *err)
+/* Appends the volumes that an earlier run has found in use by a host. */
+static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct storaged_error *err)
 {
-        const JobAction a = { VOLUME_GROUP_PLUGIN, "host-volumes", .nodes = (const char *const *) nodes->items,
-                              .is_question = true, .args = { { "vgname", vg } } };
-        AUTO(answers_deinit) Answers answers = { 0 };
-        int r = job_act(j, &a, &answers, err);
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, names = STRLIST_INIT;
+        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
 
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                AUTO(freep) char *record = NULL;
+
+                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], &record, err);
+                if (record && strlist_split(&names, record, ",") < 0)
+                        return error_oom(err);
+        }
+        VEC_EACH (name, &names)
+                if (!strlist_has(to, *name) && strlist_adds(to, *name) < 0)
+                        return error_oom(err);
+        return r;
+}
+
+/*
+ * Asks all members which volumes they mount: a node would not boot if a volume in its fstab got the flag. The group's
+ * nodes must answer, even fenced ones. Any other node may only vote, so its failure is a warning.
+ */
+static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storaged_error *err)
+{
+        const JobAction a = { VOLUME_GROUP_PLUGIN, "host-volumes", .is_question = true, .args = { { "vgname", vg } } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_act(j, &a, &answers, &why);
+
+        if (r < 0 && answers.n == 0)
+                return error_set(err, r, "%s", why.text);
         VEC_EACH (one, &answers) {
-                if (one->err.code < 0)
+                if (one->err.code < 0 && vg_is_used_on(job_get_core(j)->config, vg, one->node))
                         return error_set(err, -EAGAIN,
                                          "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
                                          "upgrade that node first",
                                          one->node, vg, one->err.text);
+                if (one->err.code < 0)
+                        job_log(j,
+                                "warning: node %s was not checked (%s): if it mounts a volume of \"%s\", repeat this "
+                                "command when it can answer",
+                                one->node, one->err.text, vg);
                 JSON_EACH (row, one->data) {
                         const char *name = json_object_get_string(row) ?: "";
 
@@ -166,7 +195,9 @@ static int list_host_volumes(Job *j, const char *vg, const StrList *nodes, StrLi
                                 return error_oom(err);
                 }
         }
-        return r;
+        if (r < 0)
+                return add_recorded_volumes(j, vg, ret, err);
+        return 0;
 }
 
 /* `except` NULL: clears all flags. */
@@ -201,7 +232,7 @@ int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
                 r = job_check_guests_activate(j, storages.items[i], err);
         if (r >= 0)
-                r = list_host_volumes(j, vg, nodes, &of_hosts, err);
+                r = list_host_volumes(j, vg, &of_hosts, err);
         if (r < 0)
                 return r;
         except = strlist_join(&of_hosts, ",");

@@ -123,6 +123,24 @@ class TwoNodes(ClusterfsTest):
         with self.assertRaisesRegex(AssertionError, "has no majority"):
             self.n2.d.post("/nodes/n2/actions/lvm/skip-set", vgname="ibm")
 
+    def test_protect_asks_fenced_and_unlisted_nodes_for_their_fstab(self):
+        def protect():
+            result = self.n1.d.pvesm("vg", "protect", "ibm")
+            self.assertEqual(self.lockd.lvm("lvs", "--noheadings", "-o", "name", "-S", "lv_skip_activation=1", "ibm").split(), ["vm-100-disk-0"])
+            return result.out + result.err
+        for name in "vm-100-disk-0", "vm-200-disk-0":
+            self.lockd.lvm("lvcreate", "-y", "-an", "-Zn", "-Wn", "-L", "4m", "-n", name, "ibm")
+        Path(self.n2.root, "etc/fstab").write_text("/dev/ibm/vm-200-disk-0 /data ext4 defaults\n")
+        self.n1.d.pvesm("set", "ibm", "--nodes", "n1")
+        self.assertIn("node n2 mounts it", protect())
+        self.link(False)
+        self.wait_members(1, self.n1)
+        self.assertIn("node n2 was not checked", protect())
+        self.n1.d.pvesm("set", "ibm", "--delete", "nodes")
+        entry = {"state": "fenced", "storages": {"ibm": {"fenced": 1, "proof": "a reservation", "params": {}}}}
+        Path(self.n1.pve, "priv/storaged/fencing/state.json").write_text(json.dumps({"version": 1, "nodes": {"n2": entry}}))
+        self.assertIn("node n2 can't tell which volumes", self.n1.d.pvesm("vg", "protect", "ibm", check=False).err)
+
     def test_the_advice_of_a_complete_cluster(self):
         self.assertIn("thin disks stop growing", self.n1.d.pvesm("set", "ibm", "--thin", 1).err)
         wait_until(lambda: "THIN_TOO_FEW_VOTES" in self.n1.d.pvesm("doctor", check=False).out, "doctor warns")
