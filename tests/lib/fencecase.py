@@ -25,7 +25,8 @@ class FenceCase(ClusterfsTest):
         port = json.loads(run(SERVER, "start", "--dir", self.server).out)["port"]  # before the bridge, or it listens only on loopback
         super().setUp()
         run("ip", "addr", "add", "10.77.0.254/24", "dev", "br0")
-        self.start_all(*self.arguments, env=self.make_watchdogs() if self.has_watchdogs else None)
+        self.watchdog_env = self.make_watchdogs() if self.has_watchdogs else None
+        self.start_all(*self.arguments, env=self.watchdog_env)
         self.n1, self.n2, self.n3 = [*self.nodes, None][:3]
         self.config = "".join(f"nfs: s{name}\n\tserver 10.77.0.254\n\texport /{name}\n\tpath /mnt/pve/{name}\n"
                               f"\toptions vers=4,port={port}\n\tdisable\n{more}\n"
@@ -75,6 +76,12 @@ class FenceCase(ClusterfsTest):
         r = (on or self.n1).d.pvesm(*words, check=False)
         self.assertNotEqual(r.rc, 0, r)
         self.assertIn(text, r.out + r.err)
+
+    def restart_without_plugins(self, n):
+        os.mkdir(self.tmp + "/no-plugins")
+        n.d.stop()
+        n.start("--plugin-dir", self.tmp + "/no-plugins")
+        self.wait_reachable(n)
 
     def reboot(self, n):
         boot = str(uuid.uuid4())

@@ -50,14 +50,23 @@ static const char *pick_agent(const Cutoff *x)
         return c->node;
 }
 
-/* Whether the storage fences by reservation keys. A node that only votes may lack the plugin that would say so. */
+static bool may_offer(const Cutoff *x, const char *action)
+{
+        return fencing_step_may_be_offered(job_get_core(x->job), find_storage(x), action);
+}
+
+/* Whether the storage has one of LVM's own steps. A node that only votes may lack the plugin that would say so. */
+static bool offers_group_step(const Cutoff *x, const char *action)
+{
+        if (storage_get_volume_group(find_storage(x)))
+                return may_offer(x, action);
+        return fencing_step_is_offered(find_storage(x), action);
+}
+
+/* Whether the storage fences by reservation keys. */
 static bool uses_keys(const Cutoff *x)
 {
-        const StorageConfig *s = find_storage(x);
-
-        if (s && (!s->type || !s->type->has_plugin))
-                return storage_get_volume_group(s) && !is_user(x, job_get_core(x->job)->node);
-        return fencing_step_is_offered(s, "fence-register");
+        return offers_group_step(x, "fence-register");
 }
 
 /* Adds that node's key to `params`, which may be NULL. */
@@ -270,7 +279,7 @@ int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
         CutoffProof trial;
         int r;
 
-        if (!is_user(x, agent) || !fencing_step_is_offered(find_storage(x), "fence-try"))
+        if (!is_user(x, agent) || !may_offer(x, "fence-try"))
                 return 0;
         r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
         if (r == CUTOFF_E_REFUSED && !is_read_only(x, &trial))
@@ -427,11 +436,11 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
         char id[16] = "";
         int r;
 
-        if (!fencing_step_is_offered(find_storage(x), "fence-unlock"))
+        if (!may_offer(x, "fence-unlock"))
                 return 0;
         if (number && !roster_is_online(job_get_core(x->job), x->node))
                 (void) snprintf(id, sizeof(id), "%u", number);
-        if (id[0] && fencing_step_is_offered(find_storage(x), "fence-lockspaces") && !may_tell_dlm(x, groups))
+        if (id[0] && offers_group_step(x, "fence-lockspaces") && !may_tell_dlm(x, groups))
                 id[0] = '\0';
         r = make_params(x, &params, err);
         if (r < 0)
@@ -439,7 +448,10 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
         if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
             json_add_string(params, "host-id", json_object_get_string(json_get(x->roster->host_ids, x->node))) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return act(x, pick_agent(x), "fence-unlock", params, NULL, err);
+        r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
+        if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
+                return 0; /* the agent's plugin has no locks to release */
+        return r;
 }
 
 /* --- letting in */

@@ -96,7 +96,7 @@ bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *nod
                 return false; /* the manager repeats its own */
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
-                                            fencing_step_is_offered(config_find(c->config, id), "fence");
+                                            fencing_step_may_be_offered(c, config_find(c->config, id), "fence");
         return fencing_wants_retry(&facts) && is_keeper(c, roster, entry);
 }
 
@@ -158,6 +158,14 @@ static int tell_by_groups(Job *j, Roster *roster, const char *node, const StrLis
         return r;
 }
 
+/* Whether the node lacks the LVM plugin, and has no lockspace. Only such a node answers this step without a storage. */
+static bool is_voter_without_lockspaces(Job *j, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        return job_fencing_step(j, &(FencingStep) { node, "-", "fence-lockspaces", NULL }, NULL, &ignored) >= 0;
+}
+
 static int check_unused(Job *j, const Roster *roster, struct storaged_error *err)
 {
         int r = 0;
@@ -168,7 +176,7 @@ static int check_unused(Job *j, const Roster *roster, struct storaged_error *err
                                       .node = roster->nodes.items[i] };
                 AUTO(answers_deinit) Answers answers = { 0 };
 
-                if (roster_is_online(job_get_core(j), a.node))
+                if (roster_is_online(job_get_core(j), a.node) && !is_voter_without_lockspaces(j, a.node))
                         r = job_act(j, &a, &answers, err);
         }
         return r;

@@ -6,7 +6,11 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/vec.h"
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/storage.h"
 #include "wire/json.h"
@@ -19,6 +23,40 @@ bool fencing_step_is_offered(const StorageConfig *s, const char *action)
         return s && s->type && !s->broken && type_find_action(s->type, action);
 }
 
+static bool has_plugin(const Type *type)
+{
+        return type && type->has_plugin;
+}
+
+bool fencing_step_may_be_offered(const Core *c, const StorageConfig *s, const char *action)
+{
+        if (!s || has_plugin(s->type))
+                return fencing_step_is_offered(s, action);
+        return type_has_package(s->type_name) && s->nodes.n > 0 && !strlist_has(&s->nodes, c->node);
+}
+
+/* Answers "fence-lockspaces" on a node without the LVM plugin, from the kernel's list of DLM's lockspaces. */
+static int check_lockspaces(const Core *c, const char *groups, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT, fenced = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r;
+
+        if (str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) < 0 || strlist_split(&fenced, groups, ",") < 0)
+                return error_oom(err);
+        r = fs_list_dir(dir, &spaces);
+        if (r < 0 && r != -ENOENT)
+                return error_set(err, r, "can't list %s: %s", dir, strerror(-r));
+        VEC_EACH (space, &spaces) {
+                const char *vg = str_skip(*space, "lvm_");
+
+                if (!vg || (!str_eq(vg, "global") && !strlist_has(&fenced, vg)))
+                        return error_set(err, -EBUSY,
+                                         "DLM also has the lockspace %s, from which the node is not fenced", *space);
+        }
+        return 0;
+}
+
 static int run_here(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -29,9 +67,11 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
                              .fd = -1,
                              .timeout_usec = str_eq(step->action, "fence-try") ? TRIAL_TIMEOUT_USEC : TIMEOUT_USEC };
 
+        if (str_eq(step->action, "fence-lockspaces") && !has_plugin(schema_find(c->schema, VOLUME_GROUP_PLUGIN)))
+                return check_lockspaces(c, json_get_string(step->params, "groups") ?: "", err);
         if (!s)
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", step->storage);
-        if ((!s->type || !s->type->has_plugin) && !storage_is_foreign(c->schema, s))
+        if (!has_plugin(s->type) && !storage_is_foreign(c->schema, s))
                 return storage_refuse_unserved(c->schema, s, c->node, err);
         if (!fencing_step_is_offered(s, step->action))
                 return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);

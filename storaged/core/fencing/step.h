@@ -13,6 +13,8 @@ typedef struct FencingStep {
 
 /* `s` may be NULL. */
 bool fencing_step_is_offered(const StorageConfig *s, const char *action);
+/* The same, but also true if only the storage's own nodes can tell, because this node lacks the plugin. */
+bool fencing_step_may_be_offered(const Core *c, const StorageConfig *s, const char *action);
 /* `ret` may be NULL. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err);
 /* On this node, for another one. Copies everything. */

@@ -58,14 +58,35 @@ class Fence(FenceCase):
     def test_a_node_without_the_plugin_unfences_through_another_one(self):
         self.hook()
         self.n1.d.pvesm("fence", "n3")
-        os.mkdir(self.tmp + "/no-plugins")
-        self.n2.d.stop()
-        self.n2.start("--plugin-dir", self.tmp + "/no-plugins")
-        self.wait_reachable(self.n2)
+        self.restart_without_plugins(self.n2)
         self.denied("sx: NOT UNFENCED: storage 'sx': no plugin", "unfence", "n3", "--force", on=self.n2)
         self.n1.d.pvesm("set", "sx", "--nodes", "n1,n3")
         self.n2.d.pvesm("unfence", "n3", "--force")
         self.assertFalse(self.n3.d.post("/nodes/n3/fence-step", storage="sx", action="fence-try", params="{}")["refused"])
+
+    def test_a_node_without_the_plugin_repeats_its_fence_and_releases_the_locks(self):
+        self.n1.d.pvesm("set", "sx", "--nodes", "n1,n3")
+        self.restart_without_plugins(self.n2)
+        self.n1.wait_unlocked()
+        self.n3.stop_network()
+        wait_until(lambda: len(self.n2.online()) == 2 and self.n2.is_writable(), "n3 has left", 60)
+        self.hook("echo Connection refused >&2; exit 1")
+        self.denied("Connection refused", "fence", "n3", on=self.n2)
+        calls = Path(self.tmp, "calls")
+        self.hook(f'echo "$1" >> {calls}; exec {REPO}/dist/storaged-export-ganesha --pid-file {self.server}/ganesha.pid "$@"')
+        wait_until(lambda: self.node_state()["state"] == "fenced", "the fence is repeated", 90, 1)
+        wait_until(lambda: "expire-client" in calls.read_text(), "the locks are released", 60)
+
+    def test_a_node_without_the_plugin_checks_its_lockspaces(self):
+        def check(groups):
+            self.n1.d.post("/nodes/n2/fence-step", storage="-", action="fence-lockspaces", params=f'{{"groups":"{groups}"}}')
+        self.restart_without_plugins(self.n2)
+        check("")
+        for space in "lvm_global", "lvm_ibm":
+            Path(self.n2.root, "sys/kernel/dlm", space).mkdir(parents=True)
+        check("other,ibm")
+        with self.assertRaisesRegex(AssertionError, "also has the lockspace lvm_ibm"):
+            check("other")
 
     def test_read_only_export(self):
         conf = Path(self.server, "ganesha.conf")
