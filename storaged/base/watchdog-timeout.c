@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <linux/watchdog.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 static int get_pretimeout(int fd)
 {
@@ -29,4 +30,14 @@ int watchdog_timeout_set(int fd, const char *path, unsigned *timeout_s, struct s
                 return error_set(err, -errno, "can't set the timeout of the watchdog %s to %u s: %m", path, *timeout_s);
         *timeout_s = (unsigned) timeout;
         return 0;
+}
+
+int watchdog_timeout_stop(int fd)
+{
+        int option = WDIOS_DISABLECARD;
+
+        /* Writing 'V' succeeds even with nowayout, so only the ioctl reveals such a driver. */
+        if (ioctl(fd, WDIOC_SETOPTIONS, &option) < 0 && errno == EBUSY)
+                return -EBUSY;
+        return write(fd, "V", 1) < 0 ? -errno : 0;
 }

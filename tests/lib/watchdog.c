@@ -2,7 +2,7 @@
 /*
  * For LD_PRELOAD: a plain file serves as a watchdog device, and grows by one byte whenever it is fed. While the file is
  * executable, the device has a pretimeout; with the sticky bit, that can't be turned off. With the set-user-ID bit,
- * another program has the device.
+ * another program has the device. With the set-group-ID bit, its driver has nowayout.
  */
 #include <errno.h>
 #include <linux/watchdog.h>
@@ -19,6 +19,10 @@ int ioctl(int fd, unsigned long request, ...)
         int *argument;
 
         if (request == WDIOC_SETTIMEOUT && fstat(fd, &st) == 0 && st.st_mode & S_ISUID) {
+                errno = EBUSY;
+                return -1;
+        }
+        if (request == WDIOC_SETOPTIONS && fstat(fd, &st) == 0 && st.st_mode & S_ISGID) {
                 errno = EBUSY;
                 return -1;
         }

@@ -18,7 +18,7 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
 
         if (r < 0)
                 return r;
-        if (fencing_get_watchdog_fd(c) >= 0 && (fd = fcntl(fencing_get_watchdog_fd(c), F_DUPFD_CLOEXEC, 3)) < 0)
+        if (fencing_get_fd_for_guard(c) >= 0 && (fd = fcntl(fencing_get_fd_for_guard(c), F_DUPFD_CLOEXEC, 3)) < 0)
                 return error_set(err, -errno, "can't pass the watchdog to storaged-guard: %m");
         r = job_guard_call(j, &q, fd, &answer, err);
         fencing_follow_guard(c);

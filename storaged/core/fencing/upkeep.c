@@ -18,6 +18,7 @@
 #include "core/fencing/auto-fence.h"
 #include "core/fencing/follow-up.h"
 #include "core/fencing/fence-node.h"
+#include "core/fencing/idle-watchdog.h"
 #include "core/fencing/roster.h"
 #include "core/fencing/rules.h"
 #include "core/fencing/step.h"
@@ -46,6 +47,7 @@ typedef struct Fencing {
         uint64_t dlm_pause_usec;
         FencingOptions options;
         Watchdog *watchdog;
+        IdleWatchdog idle;
         bool is_guarded; /* storaged-guard is in charge of the watchdog */
         bool is_guard_armed;
         bool is_watchdog_busy; /* another program has it */
@@ -415,11 +417,36 @@ static int follow_guard(Fencing *f, struct storaged_error *err)
 
         if (r < 0)
                 return r;
+        if (f->is_guarded && !s.is_in_charge && s.device) /* the guard has just closed its device */
+                idle_watchdog_record(f->core, s.device);
         f->is_guarded = s.is_in_charge;
         f->is_guard_armed = s.timeout_s > 0;
-        if (f->is_guarded)
-                f->watchdog = watchdog_leave(f->watchdog);
+        if (!f->is_guarded) {
+                idle_watchdog_adopt(&f->idle, f->core);
+                return 0;
+        }
+        if (f->watchdog) /* the guard learns the device's name only if it arms the device */
+                idle_watchdog_record(f->core, f->options.watchdog);
+        f->watchdog = watchdog_leave(f->watchdog);
+        idle_watchdog_deinit(&f->idle);
         return 0;
+}
+
+static int arm_watchdog(Fencing *f, struct storaged_error *err)
+{
+        const FencingOptions *o = &f->options;
+        int r;
+
+        if (f->idle.device && !str_eq(f->idle.device, o->watchdog))
+                return error_set(err, -EPERM, "the watchdog %s can't be stopped: reboot this node to use %s",
+                                 f->idle.device, o->watchdog);
+        idle_watchdog_deinit(&f->idle); /* a device can be opened only once */
+        r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+        if (r < 0)
+                idle_watchdog_adopt(&f->idle, f->core);
+        else
+                idle_watchdog_hand_over(&f->idle, f->core);
+        return r;
 }
 
 /*
@@ -440,11 +467,13 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
                 log_error("%s; nodes are not fenced automatically", o->error);
         if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
                 f->watchdog = watchdog_free(f->watchdog);
+        if (!f->watchdog && !f->is_guarded)
+                idle_watchdog_adopt(&f->idle, f->core);
         f->options = *o;
         f->is_watchdog_busy = false;
         if (r >= 0 && is_wanted && !f->watchdog && !f->is_guarded &&
             (is_promised || membership_is_majority(f->core->members))) {
-                r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+                r = arm_watchdog(f, err);
                 f->is_watchdog_busy = r == -EBUSY;
                 duty_want(f->core, &probe_duty, 0);
         }
@@ -589,6 +618,13 @@ int fencing_get_watchdog_fd(const Core *c)
         return c->fencing && c->fencing->watchdog ? watchdog_get_fd(c->fencing->watchdog) : -EBADF;
 }
 
+int fencing_get_fd_for_guard(const Core *c)
+{
+        if (c->fencing && c->fencing->idle.device)
+                return c->fencing->idle.fd;
+        return fencing_get_watchdog_fd(c);
+}
+
 void fencing_follow_guard(Core *c)
 {
         if (!c->fencing || c->is_stopping)
@@ -603,6 +639,8 @@ int fencing_open(Core *c)
         if (!c->fencing)
                 return -ENOMEM;
         c->fencing->core = c;
+        c->fencing->idle = IDLE_WATCHDOG_INIT;
+        (void) follow_guard(c->fencing, NULL); /* an idle watchdog can't wait for the duty, which reports failures */
         return 0;
 }
 
@@ -619,6 +657,7 @@ void fencing_close(Core *c)
              record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
+        idle_watchdog_deinit(&f->idle);
         (void) sd_event_source_disable_unref(f->addresses);
         (void) uevents_free(f->paths);
         json_object_put(f->fenced);

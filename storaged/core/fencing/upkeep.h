@@ -12,8 +12,10 @@ int fencing_open(Core *c);
 void fencing_close(Core *c);
 /* Whether cluster.cfg has `fencing: auto`. */
 bool fencing_is_automatic(const Core *c);
-/* The watchdog, if storaged has it open; else -EBADF. Borrowed. */
+/* The watchdog, if storaged has armed it; else -EBADF. Borrowed. */
 int fencing_get_watchdog_fd(const Core *c);
+/* The same, or else the idle watchdog that storaged feeds. */
+int fencing_get_fd_for_guard(const Core *c);
 /* storaged-guard may have taken the watchdog, or given it back. */
 void fencing_follow_guard(Core *c);
 /* Whether another program had the watchdog at the last try to arm it. If so, that is tried again now. */

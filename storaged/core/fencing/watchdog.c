@@ -11,12 +11,14 @@
 #include "base/log.h"
 #include "base/watchdog-timeout.h"
 #include "cluster/membership.h"
+#include "core/fencing/idle-watchdog.h"
 #include "core/fencing/rules.h"
 
 #define FEED_USEC USEC_PER_SEC
 
 struct Watchdog {
         Core *core;
+        char *device;
         int fd;
         sd_event_source *timer;
         unsigned timeout_s;
@@ -57,10 +59,13 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         uint64_t now = now_usec();
 
         if (w)
-                *w = (Watchdog) {
-                        .core = c, .fd = -EBADF, .timeout_s = timeout_s, .armed_usec = now, .files_usec = now
-                };
-        if (!w || str_printf(&path, "%s%s", c->paths.root, device) < 0)
+                *w = (Watchdog) { .core = c,
+                                  .device = strdup(device),
+                                  .fd = -EBADF,
+                                  .timeout_s = timeout_s,
+                                  .armed_usec = now,
+                                  .files_usec = now };
+        if (!w || !w->device || str_printf(&path, "%s%s", c->paths.root, device) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         w->fd = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK);
         if (w->fd < 0)
@@ -88,11 +93,12 @@ Watchdog *watchdog_free(Watchdog *w)
 {
         if (!w)
                 return NULL;
-        if (w->fd >= 0 && !w->is_fenced && write(w->fd, "V", 1) != 1)
-                log_error("can't disarm the watchdog: %s", strerror(errno));
+        if (w->fd >= 0 && !w->is_fenced && watchdog_timeout_stop(w->fd) < 0)
+                idle_watchdog_record(w->core, w->device);
         closep(&w->fd);
         membership_request_pulse(w->core->members, false);
         (void) sd_event_source_disable_unref(w->timer);
+        free(w->device);
         free(w);
         return NULL;
 }

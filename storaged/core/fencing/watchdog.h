@@ -7,7 +7,7 @@ typedef struct Watchdog Watchdog;
 
 /* Arms it. `device` is below the root directory. */
 int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s, struct storaged_error *err);
-/* Disarms it, unless this node is fenced. */
+/* Disarms it, unless this node is fenced. A device that can't be stopped is left to idle_watchdog_adopt(). */
 Watchdog *watchdog_free(Watchdog *w);
 /* Its descriptor, borrowed, to be passed to storaged-guard. */
 int watchdog_get_fd(const Watchdog *w);

@@ -478,6 +478,13 @@ const RecordKind record_kinds[RECORD_KIND_MAX] = {
                                      ABOUT("fencing", "0.2.0", "This node's key for persistent reservations."),
                                      FATE(KEPT, KEPT),
                                      .flags = RECORD_OPAQUE },
+        [RECORD_IDLE_WATCHDOG] = { .place = RECORD_IN_RUN,
+                                   .path = "idle-watchdog",
+                                   ABOUT("fencing", "0.5.0",
+                                         "The watchdog that storaged has given up, and that may still run."),
+                                   .decision = "0106",
+                                   FATE(KEPT, KEPT),
+                                   .flags = RECORD_OPAQUE },
         [RECORD_FENCE_DEVICES] = { .path = OURS "fence-devices.cfg",
                                    ABOUT("fencing", "0.3.0",
                                          "The fence devices, with their passwords. Written under the lock "

@@ -2,9 +2,7 @@
 #include "helpers/guard/device.h"
 
 #include <fcntl.h>
-#include <linux/watchdog.h>
 #include <stdbool.h>
-#include <sys/ioctl.h>
 
 #include <storaged/cleanup.h>
 #include <systemd/sd-daemon.h>
@@ -36,11 +34,7 @@ int device_feed(int fd)
 
 void device_disarm(int *fd)
 {
-        int option = WDIOS_DISABLECARD;
-
-        if (*fd < 0 || (ioctl(*fd, WDIOC_SETOPTIONS, &option) < 0 && errno == EBUSY))
-                return;
-        if (write(*fd, "V", 1) == 1)
+        if (*fd >= 0 && watchdog_timeout_stop(*fd) >= 0)
                 device_close(fd);
 }
 

@@ -50,6 +50,23 @@ class Watchdog(FenceCase):
         self.assertEqual({"NODE_FENCED", "FENCE_INCOMPLETE"} & set(self.problems(self.n1)), {"NODE_FENCED"})
         wait_until(lambda: "ended" in inbox.events("fence-incomplete:n3") and inbox.events("node-fenced:n3"), "the alarms follow", 90)
 
+    def test_a_watchdog_with_nowayout_is_fed_in_manual_mode(self):
+        def set_mode(mode):
+            self.n1.d.pvesm("fencing", "set", "--mode", mode)
+            wait_until(lambda: all(self.node_state(n.name)["watchdog"] == (mode == "auto") for n in self.nodes), f"all nodes follow {mode}", 60)
+        for n in self.n1, self.n3:
+            Path(n.root, "dev/watchdog").chmod(0o2600)  # see tests/lib/watchdog.c
+        self.configure("fence-delay: 3600\nwatchdog-timeout: 10\n")
+        set_mode("auto")
+        set_mode("manual")
+        self.assertEqual([self.starves(self.n2), self.starves(self.n3)], [True, False])
+        self.n3.d.stop()
+        self.n3.start(env=self.watchdog_env)
+        self.wait_fed(self.n3)
+        set_mode("auto")
+        self.n3.stop_network()
+        wait_until(lambda: self.starves(self.n3), "the watchdog is in use again", 60)
+
     def fed(self, n):
         return Path(n.root, "dev/watchdog").stat().st_size
 
