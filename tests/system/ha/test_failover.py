@@ -557,6 +557,16 @@ class Requests(Case):
         self.wait_runs("web", self.n3)
         self.assertEqual((self.n3.pid_of("web"), self.resets, self.node_record(self.n3).get("fences")), (pid, [], None))
 
+    def test_a_watchdog_with_nowayout_is_fed_after_ha_has_ended(self):
+        self.n3.watchdog.chmod(0o2600)  # see tests/lib/watchdog.c
+        self.add_guests(web=self.n3)
+        self.ha("remove", "unit:web")
+        Path(self.n1.pve, "cluster.cfg").write_text("fencing: manual\n")
+        self.wait(lambda: "has nowayout" in self.n3.d.log and self.n1.watchdog.read_bytes().endswith(b"V"), "no watchdog is needed")
+        size = self.n3.watchdog.stat().st_size
+        self.wait(lambda: self.n3.watchdog.stat().st_size > size + self.watchdog_s, "the watchdog is fed beyond its timeout")
+        self.assertEqual(self.resets, [])
+
     def test_a_resource_can_be_removed_in_any_state(self):
         self.add_guests(runs=self.n1, stopped=self.n1, broken=self.n2, lost=self.n3)
         pid = self.n1.pid_of("runs")
