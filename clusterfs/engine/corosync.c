@@ -35,7 +35,7 @@ struct Corosync {
         struct cpg_name group;
         cpg_handle_t cpg;
         quorum_handle_t quorum;
-        bool has_cpg, has_quorum, has_cmap, is_joined, is_lost, is_quorate;
+        bool has_cpg, has_quorum, has_cmap, is_joined, is_lost;
         bool is_ring_due;                  /* nodes have left: the ring and quorum for it are still to come */
         uint32_t members[CPG_MEMBERS_MAX]; /* of the group */
         size_t n_members;
@@ -111,6 +111,7 @@ static void read_info(Corosync *c)
         unsigned pos;
 
         c->info.nodes.n = 0;
+        c->info.has_quorum_device = cmap_get(c->cmap, "quorum.device.model", NULL, &len, &type) == CS_OK;
         get_string(c->cmap, "totem.cluster_name", c->info.name, sizeof(c->info.name));
         if (cmap_get_uint64(c->cmap, "totem.config_version", &c->info.config_version) != CS_OK)
                 c->info.config_version = 0;
@@ -172,14 +173,15 @@ bool corosync_is_enough(const Corosync *c, size_t n_members)
 
 bool corosync_is_quorate(const Corosync *c)
 {
-        return corosync_quorum_is_current(c) && c->is_quorate &&
+        return corosync_quorum_is_current(c) && c->info.is_ring_quorate &&
                corosync_is_enough(c, count_voters(c, c->members, c->n_members));
 }
 
 /* While the quorum of the present ring is unknown, "quorate" is not withdrawn. */
 static void tell_quorum(Corosync *c)
 {
-        c->events.quorum(c->events.userdata, corosync_quorum_is_current(c) ? corosync_is_quorate(c) : c->is_quorate);
+        c->events.quorum(c->events.userdata,
+                         corosync_quorum_is_current(c) ? corosync_is_quorate(c) : c->info.is_ring_quorate);
 }
 
 void corosync_ring(const Corosync *c, uint32_t *ret_node, uint64_t *ret_seq)
@@ -247,7 +249,7 @@ static int on_recount(sd_event_source *s, uint64_t usec, void *userdata)
         Corosync *c = userdata;
 
         (void) s, (void) usec;
-        c->is_quorate = false;
+        c->info.is_ring_quorate = false;
         tell_quorum(c);
         c->events.settled(c->events.userdata);
         return 0;
@@ -259,8 +261,8 @@ static int on_recount(sd_event_source *s, uint64_t usec, void *userdata)
  */
 static bool is_recounting(const Corosync *c, bool is_quorate, struct quorum_ring_id ring, size_t n_online)
 {
-        return c->is_quorate && !is_quorate && ring.seq == c->quorum_ring.seq && ring.nodeid == c->quorum_ring.nodeid &&
-               n_online == c->info.nodes.n;
+        return c->info.is_ring_quorate && !is_quorate && ring.seq == c->quorum_ring.seq &&
+               ring.nodeid == c->quorum_ring.nodeid && n_online == c->info.nodes.n;
 }
 
 static void on_quorum(quorum_handle_t h, uint32_t quorate, struct quorum_ring_id ring, uint32_t n, const uint32_t *list)
@@ -278,7 +280,7 @@ static void on_quorum(quorum_handle_t h, uint32_t quorate, struct quorum_ring_id
                 return;
         }
         (void) sd_event_source_set_enabled(c->recount, SD_EVENT_OFF);
-        c->is_quorate = quorate != 0;
+        c->info.is_ring_quorate = quorate != 0;
         c->quorum_ring = ring;
         c->n_online = n < CPG_MEMBERS_MAX ? n : CPG_MEMBERS_MAX;
         memcpy(c->online, list, c->n_online * sizeof(*list));
@@ -316,7 +318,7 @@ static void disconnect(Corosync *c)
 {
         drop_sources(c);
         close_handles(c);
-        c->is_joined = c->is_lost = c->is_quorate = c->is_ring_due = false;
+        c->is_joined = c->is_lost = c->info.is_ring_quorate = c->is_ring_due = false;
         c->n_online = c->n_members = 0;
         memset(&c->ring, 0, sizeof(c->ring));
         memset(&c->quorum_ring, 0, sizeof(c->quorum_ring));

@@ -29,6 +29,8 @@ typedef struct ClusterInfo {
         char name[256];
         uint64_t config_version;
         uint32_t nodeid; /* our own */
+        bool has_quorum_device;
+        bool is_ring_quorate; /* as Corosync has last reported, however many daemons run */
         VEC(ClusterNode) nodes;
 } ClusterInfo;
 
@@ -78,6 +80,7 @@ bool corosync_is_joined(const Corosync *c);
 /*
  * The present ring is quorate, and enough of its nodes have a daemon in the group that any two such groups share a
  * node: a majority of all nodes or, where Corosync accepts fewer (two_node, qdevice), all nodes of the ring.
+ * pair.h has the exceptions for two nodes beside a quorum device.
  */
 bool corosync_is_quorate(const Corosync *c);
 /* Would that many voters in the group be enough? */

@@ -10,6 +10,7 @@
 #include "clusterfs/engine/engine.h"
 #include "clusterfs/engine/frame.h"
 #include "clusterfs/engine/outbox.h"
+#include "clusterfs/engine/pair.h"
 #include "clusterfs/engine/resync.h"
 #include "clusterfs/engine/sync.h"
 
@@ -66,6 +67,7 @@ struct Engine {
         FrameParts *parts;
         enum phase phase;
         VEC(Peer) peers;
+        PairRole pair_role;
         Term term;
         uint16_t wire;
         uint64_t sequence;
@@ -155,6 +157,14 @@ void engine_add_identity(const Engine *e, MemberState *s);
 void engine_identity_on_change(Engine *e, const char *path);
 void engine_make_identity(Engine *e);
 bool engine_refuse_strangers(Engine *e);
+
+/* engine-pair.c */
+void engine_pair_reset(Engine *e);
+void engine_pair_on_members(Engine *e);
+void engine_pair_report_wait(const Engine *e);
+bool engine_pair_promise(Engine *e);
+void engine_pair_on_active(Engine *e);
+bool engine_pair_is_quorate(const Engine *e, bool is_quorate);
 
 /* engine-excuse.c */
 void engine_watch(Engine *e);

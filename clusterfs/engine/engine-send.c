@@ -69,7 +69,7 @@ void engine_send_state(Engine *e)
 {
         MemberState s = { .wire_max = e->options.wire_max,
                           .wire_min = e->options.wire_min,
-                          .is_quorate = corosync_is_quorate(e->corosync),
+                          .is_quorate = engine_pair_is_quorate(e, corosync_is_quorate(e->corosync)),
                           .is_local = e->history.is_local,
                           .last = history_last(&e->history),
                           .quorate_index = e->history.quorate_index,
@@ -83,6 +83,7 @@ void engine_send_state(Engine *e)
         if (getrandom(&s.random, sizeof(s.random), 0) < 0 || tree_checksum(e->tree, s.checksum) < 0)
                 return;
         engine_add_identity(e, &s);
+        s.promises_to_wait = engine_pair_promise(e);
         member_state_encode(&b, &s);
         (void) engine_send(e, FRAME_STATE, 0, 0, &b, false);
 }

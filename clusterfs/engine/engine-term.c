@@ -43,6 +43,7 @@ void engine_on_members(void *userdata, const Member *members, size_t n)
         for (size_t i = 0; i < n; i++)
                 (void) VEC_PUSH(&e->peers, ((Peer) { .member = members[i] }));
         e->phase = n ? PHASE_WAIT : PHASE_DOWN;
+        engine_pair_on_members(e);
         if (n == 0) {
                 e->is_quorate = false;
                 lost_quorum(e);
@@ -62,7 +63,10 @@ void engine_on_quorum(void *userdata, bool is_quorate)
         Engine *e = userdata;
         bool was = e->is_quorate;
 
+        is_quorate = engine_pair_is_quorate(e, is_quorate);
         e->is_quorate = is_quorate;
+        if (!is_quorate && corosync_is_quorate(e->corosync))
+                engine_pair_report_wait(e);
         if (was != is_quorate)
                 log_info("%s", is_quorate ? "quorum is there" : "quorum is lost: read-only");
         if (!is_quorate)
@@ -117,6 +121,8 @@ static void begin_receive(Engine *e, const SyncDecision *d)
 
         log_info("taking over the tree of node id %u (index %llu)", d->leader, (unsigned long long) d->term.start);
         e->phase = PHASE_RECEIVE;
+        if (e->pair_role == PAIR_TOGETHER)
+                e->pair_role = PAIR_NONE; /* until the tree has arrived */
         /*
          * Applied here in a configuration that is not part of the new history: callers must not be told that it
          * succeeded.
@@ -183,6 +189,7 @@ static void sync_point(Engine *e)
 void engine_become_active(Engine *e)
 {
         e->phase = PHASE_ACTIVE;
+        engine_pair_on_active(e);
         corosync_is_well(e->corosync);
         log_info("active in term %llu from index %llu", (unsigned long long) e->term.term,
                  (unsigned long long) e->tree->version.index);
@@ -208,6 +215,9 @@ void engine_try_sync(Engine *e)
 {
         size_t n = 0, n_voters = 0;
 
+        /* A lone member may receive a quorate state that it sent before the others left. */
+        if (e->peers.n == 1 && !e->is_quorate)
+                return;
         for (size_t i = 0; i < e->peers.n; i++)
                 if (!e->peers.items[i].is_excused && !e->peers.items[i].has_state)
                         return;

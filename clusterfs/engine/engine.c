@@ -215,6 +215,7 @@ static int engine_start_cluster(Engine *e)
 
         e->phase = PHASE_DOWN;
         e->was_cut_off = true;
+        engine_pair_reset(e);
         e->parts = frame_parts_new();
         e->outbox = outbox_new(engine_send_now, e);
         if (!e->parts || !e->outbox)

@@ -59,8 +59,11 @@ void member_state_encode(StrBuf *b, const MemberState *s)
         put_u32(b, s->ring_node);
         put_u64(b, s->ring_seq);
         strbuf_add(b, s->checksum, TREE_HASH_SIZE);
-        if (s->has_identity)
-                encode_identity(b, s);
+        if (!s->has_identity)
+                return;
+        encode_identity(b, s);
+        if (s->promises_to_wait)
+                put_u8(b, 1);
 }
 
 int member_state_decode(const void *body, size_t len, MemberState *ret)
@@ -88,6 +91,7 @@ int member_state_decode(const void *body, size_t len, MemberState *ret)
         memcpy(s.checksum, sum, TREE_HASH_SIZE);
         if (r.left > 0 && decode_identity(&r, &s) < 0)
                 return -EPROTO;
+        s.promises_to_wait = r.left > 0 && reader_u8(&r) != 0;
         *ret = s;
         return 0;
 }

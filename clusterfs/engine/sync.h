@@ -31,6 +31,7 @@ typedef struct MemberState {
         bool has_identity; /* the following was sent; the first release does not */
         ClusterId id;
         Removals removed;
+        bool promises_to_wait; /* see pair.h; sent only if true, and not before 0.5.0 */
 } MemberState;
 
 void member_state_encode(StrBuf *b, const MemberState *s);

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Applies the rules of pair.h, and keeps this node's promise as an empty file in the state directory. */
+#include "clusterfs/engine/engine-parts.h"
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+
+static const char *promise_path(const Engine *e, char ret[static PATH_MAX])
+{
+        (void) snprintf(ret, PATH_MAX, "%s/wait-for-partner", e->state_dir);
+        return ret;
+}
+
+/* Returns whether the group is a pair. Promises are also made without a device, which may be added within a term. */
+static bool is_pair(const Engine *e)
+{
+        return e->peers.n == 2 && cluster_count_voters(corosync_info(e->corosync)) <= 2;
+}
+
+static bool is_alone_with_device(const Engine *e)
+{
+        const ClusterInfo *info = corosync_info(e->corosync);
+
+        return e->peers.n == 1 && info->has_quorum_device && info->nodes.n == 2;
+}
+
+/* Sets the role of a daemon that is outside the group. If the file can't be checked, the promise counts as made. */
+void engine_pair_reset(Engine *e)
+{
+        char path[PATH_MAX];
+
+        e->pair_role = fs_exists(promise_path(e, path)) == 0 ? PAIR_NONE : PAIR_WAITING;
+}
+
+void engine_pair_on_members(Engine *e)
+{
+        if (e->peers.n == 0) {
+                engine_pair_reset(e);
+                return;
+        }
+        e->pair_role = pair_next_role(e->pair_role, e->peers.n, !corosync_quorum_is_current(e->corosync));
+}
+
+/* Logs why this node stays read-only although Corosync has quorum. */
+void engine_pair_report_wait(const Engine *e)
+{
+        char path[PATH_MAX];
+
+        log_warning("the other node may have a newer tree: read-only until its clusterfs is back. If that node "
+                    "is lost, switch it off, remove %s and restart clusterfs",
+                    promise_path(e, path));
+}
+
+/* Stores the promise before a term of two daemons. Returns whether the partner may rely on it. */
+bool engine_pair_promise(Engine *e)
+{
+        char path[PATH_MAX];
+        int r;
+
+        if (!is_pair(e))
+                return false;
+        if (fs_exists(promise_path(e, path)) > 0)
+                r = fs_fsync_dir_of(path);
+        else
+                r = fs_write_atomic(path, "", 0, 0600);
+        if (r < 0)
+                log_warning("can't write %s: %s; the other node will be read-only if this daemon stops", path,
+                            fs_strerror(r));
+        return r >= 0;
+}
+
+/* Sets the role once this node has the tree of a new term. A term without the partner ends this node's promise. */
+void engine_pair_on_active(Engine *e)
+{
+        char path[PATH_MAX];
+
+        if (e->pair_role != PAIR_SURVIVOR)
+                e->pair_role = PAIR_NONE;
+        if (e->peers.n != 2) {
+                (void) fs_unlink(promise_path(e, path)); /* a leftover only makes the next start wait */
+                return;
+        }
+        VEC_EACH (peer, &e->peers)
+                if (peer->member.nodeid != engine_nodeid(e) && peer->is_admitted && peer->state.promises_to_wait)
+                        e->pair_role = PAIR_TOGETHER;
+}
+
+/* Corrects the result of the ordinary quorum rule for a lone daemon beside a quorum device. */
+bool engine_pair_is_quorate(const Engine *e, bool is_quorate)
+{
+        if (!is_alone_with_device(e))
+                return is_quorate;
+        return pair_may_write_alone(e->pair_role, corosync_info(e->corosync)->is_ring_quorate, is_quorate);
+}

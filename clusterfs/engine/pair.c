@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The roles of two daemons beside a quorum device; the header explains the model. */
+#include "clusterfs/engine/pair.h"
+
+PairRole pair_next_role(PairRole role, size_t n_members, bool has_ring_changed)
+{
+        if (role == PAIR_SURVIVOR && n_members > 1)
+                return PAIR_TOGETHER;
+        if (role != PAIR_TOGETHER || n_members > 1)
+                return role;
+        /* After a split the partner's daemon still runs, and continues if the device votes for its side. */
+        return has_ring_changed ? PAIR_NONE : PAIR_SURVIVOR;
+}
+
+bool pair_may_write_alone(PairRole role, bool is_ring_quorate, bool is_quorate)
+{
+        if (role == PAIR_WAITING)
+                return false;
+        return role == PAIR_SURVIVOR ? is_ring_quorate : is_quorate;
+}

@@ -1,0 +1,101 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Two nodes beside a quorum device: one daemon continues without the other, and an outdated one never does."""
+import os
+import signal
+import stat
+import sys
+import unittest
+from pathlib import Path
+from unittest import mock
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+from cluster import Witness
+from clusterfs import ClusterfsTest, clusterfs_is_possible
+from harness import main, needs_program, run, wait_until
+from release import previous_release
+
+
+def log_of(node):
+    return Path(node.root, "clusterfs.log").read_text()
+
+
+@unittest.skipUnless(clusterfs_is_possible(), "needs root, /dev/fuse, corosync and build/clusterfs")
+@needs_program("corosync-qnetd")
+class Pair(ClusterfsTest):
+    n_nodes = 2
+    quorum = Witness.CONF
+
+    def setUp(self):
+        super().setUp()
+        self.witness = Witness(self)
+        self.addCleanup(self.witness.end)
+        self.witness.start()
+        for n in self.nodes:
+            wait_until(lambda: run(*n.in_network(), "corosync-quorumtool", "-s", check=False).rc == 0, "Corosync has quorum", 60, 0.2)
+            self.witness.serve(n)
+            n.start_fs()
+        self.wait_writable(*self.nodes)
+
+    def wait_writable(self, *nodes):
+        for n in nodes:
+            wait_until(n.is_writable, f"{n.name} can write", 60)
+
+    def outdate_n2(self):
+        """n1 writes alone and is then cut off, so the device votes for n2."""
+        n1, n2 = self.nodes
+        n2.stop_fs(signal.SIGKILL)
+        Path(n1.pve, "lease").write_text("n1")
+        self.witness.leave(n1)
+        n1.stop_network()
+        wait_until(lambda: not os.stat(n1.pve).st_mode & stat.S_IWUSR, "n1 loses its quorum", 60)
+        n2.start_fs()
+        wait_until(lambda: "may have a newer tree" in log_of(n2), "n2 says why it waits", 60)
+        self.assertFalse(n2.is_writable())
+        return n1, n2
+
+    def test_either_daemon_continues_without_the_other(self):
+        for stays, leaves in self.nodes, reversed(self.nodes):
+            for sig in signal.SIGKILL, signal.SIGTERM:
+                text = f"{stays.name} after signal {sig}"
+                leaves.stop_fs(sig)
+                Path(stays.pve, "lease").write_text(text)
+                leaves.start_fs()
+                self.wait_writable(leaves)
+                self.assertEqual(Path(leaves.pve, "lease").read_text(), text)
+
+    def test_an_outdated_node_waits_despite_the_vote_of_the_device(self):
+        n1, n2 = self.outdate_n2()
+        n1.stop_fs(signal.SIGKILL)
+        n1.start_network()
+        n1.start_fs()
+        self.wait_writable(n1, n2)
+        self.assertEqual(Path(n2.pve, "lease").read_text(), "n1")
+
+    def test_the_administrator_can_end_the_wait(self):
+        _, n2 = self.outdate_n2()
+        Path(n2.root, "var/lib/clusterfs/wait-for-partner").unlink()
+        n2.stop_fs()
+        n2.start_fs()
+        self.wait_writable(n2)
+
+    def test_the_last_writer_starts_alone(self):
+        n1, n2 = self.nodes
+        self.witness.leave(n2)
+        n2.kill_corosync()
+        self.wait_writable(n1)
+        n1.stop_fs(signal.SIGKILL)
+        n1.start_fs()
+        self.wait_writable(n1)
+
+    def test_the_previous_release_makes_no_promise(self):
+        n1, n2 = self.nodes
+        n2.stop_fs()
+        with mock.patch("clusterfs.BUILD", previous_release()):
+            n2.start_fs()
+        self.wait_writable(n2, n1)
+        n2.stop_fs(signal.SIGKILL)
+        wait_until(lambda: not n1.is_writable(), "n1 is read-only")
+
+
+if __name__ == "__main__":
+    main(namespace=True)

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which of two daemons beside a quorum device may write alone. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "clusterfs/engine/pair.h"
+
+static void the_survivor_needs_only_a_quorate_ring(void **state)
+{
+        PairRole role = pair_next_role(PAIR_TOGETHER, 1, false);
+
+        (void) state;
+        assert_true(pair_may_write_alone(role, true, false));
+        assert_false(pair_may_write_alone(role, false, false));
+}
+
+static void a_partner_without_a_promise_leaves_no_survivor(void **state)
+{
+        (void) state;
+        assert_false(pair_may_write_alone(pair_next_role(PAIR_NONE, 1, false), true, false));
+}
+
+static void a_split_after_the_partners_return_leaves_no_survivor(void **state)
+{
+        PairRole role = pair_next_role(pair_next_role(PAIR_SURVIVOR, 2, false), 1, true);
+
+        (void) state;
+        assert_false(pair_may_write_alone(role, true, false));
+        assert_true(pair_may_write_alone(role, true, true));
+}
+
+static void a_meeting_without_a_term_does_not_end_the_wait(void **state)
+{
+        PairRole role = pair_next_role(pair_next_role(PAIR_WAITING, 2, false), 1, false);
+
+        (void) state;
+        assert_false(pair_may_write_alone(role, true, true));
+}
+
+int main(void)
+{
+        static const struct CMUnitTest tests[] = {
+                cmocka_unit_test(the_survivor_needs_only_a_quorate_ring),
+                cmocka_unit_test(a_partner_without_a_promise_leaves_no_survivor),
+                cmocka_unit_test(a_split_after_the_partners_return_leaves_no_survivor),
+                cmocka_unit_test(a_meeting_without_a_term_does_not_end_the_wait),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
