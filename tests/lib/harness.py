@@ -73,16 +73,20 @@ def as_unit(name):
     return [os.path.join(REPO, "tests/lib/as-unit"), os.path.join(REPO, f"dist/{name}.service")]
 
 
-def wait_until(condition, what, deadline=DEADLINE, pause=0.01):
-    """For things that announce themselves in no other way than by being looked at."""
-    end = time.monotonic() + deadline
+def wait_until(condition, what, deadline=DEADLINE, pause=None):
+    """For things that announce themselves in no other way than by being looked at.
+
+    The default pause grows with the wait, from 10 to 200 ms, since polling can cost more than the test. Set one to catch a brief state.
+    """
+    begun = time.monotonic()
+    end = begun + deadline
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"{what}: not within {deadline:g} s")
-        time.sleep(pause)
+        time.sleep(min(0.01 + (time.monotonic() - begun) / 20, 0.2) if pause is None else pause)
 
 
 def tree(top):
