@@ -24,6 +24,8 @@ CFLAGS_OURS := -std=gnu17 $(OPT) $(DEBUG_INFO) $(WARN) $(HARDEN) $(SAN) -fvisibi
 LDFLAGS_OURS := -Wl,-z,relro,-z,now,--gc-sections,--as-needed $(SAN)
 # That build links 200 test programs, for which gold needs less than half the time.
 LDFLAGS_OURS += $(if $(SAN),$(if $(shell command -v ld.gold),-fuse-ld=gold))
+# These halve the cost of starting and ending a sanitized program, which then has less data to relocate and to scan for leaks.
+LDFLAGS_PROGRAM := $(if $(SAN),-no-pie $(if $(findstring clang,$(CC)),,-static-libubsan))
 
 PKG := pkg-config
 LIBS_COMMON := -ljson-c -lnettle -lxxhash
@@ -120,7 +122,7 @@ $(B)/libsancommon.a: $(patsubst %.c,$(B)/obj/%.o,$(wildcard plugins/common-san/*
 
 define link
 	$(if $(Q),@echo "  LD      $@")
-	$(Q)$(CC) $(LDFLAGS_OURS) $(LDFLAGS) -o $@
+	$(Q)$(CC) $(LDFLAGS_OURS) $(LDFLAGS_PROGRAM) $(LDFLAGS) -o $@
 endef
 
 $(B)/storaged: $(B)/obj/storaged/main.o $(B)/libstoraged.a

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from .jobs import Job
-from .parts import COMMANDS, Part, selectors
+from .parts import COMMANDS, GATE, Part, selectors
 
 PLAIN, SANITIZED = "build", "build-asan"
 # What a need makes. Images come first: they wait for the network while the compiler runs.
@@ -27,7 +27,10 @@ def build_of(part: Part) -> str:
 
 
 def packages(parts: list[Part]) -> list[str]:
-    return sorted({"unit", "lab", "test", *(group for part in parts for need in part.needs for group in PACKAGES.get(need, []))})
+    groups = {"unit", "lab", "test", *(group for part in parts for need in part.needs for group in PACKAGES.get(need, []))}
+    if any(part.tier not in GATE for part in parts):
+        groups.add("slices")
+    return sorted(groups)
 
 
 def make(parts: list[Part], lanes: int) -> bool:

@@ -270,7 +270,7 @@ class Project(DaemonTest):
             pathlib.Path(self.tmp, program).chmod(0o755)
         always, every = (wanted(*run(f"{REPO}/tests/run", "--packages", plan).out.split()) for plan in ("always", "all"))
         self.assertEqual(every, wanted())
-        self.assertLessEqual({"ansible", "lintian", "chromium-headless-shell"}, every - always)
+        self.assertLessEqual({"ansible", "lintian", "prometheus", "chromium-headless-shell"}, every - always)
         self.assertEqual(len([name for name in always if name.startswith("fence-agents")]), 1)
         self.assertIn("corosync", always - wanted("web"))
         self.assertIn("unknown group 'webb': use build, web,", self.call("tools/deps", "webb", rc=2).err)
