@@ -195,7 +195,7 @@ static bool names_hidden(View v, const char *text)
                         continue;
                 if ((n_volname > 0 || v.is_step) && is_hidden_storage(v.request, w.now))
                         return true;
-                if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused") &&
+                if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused", "guest-data") &&
                     names_hidden_resource(v.request, volname))
                         return true;
                 if (v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len && is_hidden_guest(v.request, w.now))

@@ -105,6 +105,7 @@ struct Core {
         sd_event_source *definitions_watch;         /* core/guest/definitions.c */
         json_object *published_domains;             /* core/guest/published-domain.c */
         struct Follower *follower;                  /* core/guest/follow.h; NULL without libvirt */
+        struct Incident *incidents;                 /* core/guest/incidents.h; the newest first */
         struct RunningPublisher *running_publisher; /* core/guest/publish-running.h */
         uint64_t resume_looked_usec;                /* core/guest/resume.h */
         struct Pauses *pauses;                      /* core/guest/pauses.h; NULL until the first look */

@@ -35,6 +35,7 @@
 #include "core/doctor/problem-checks.h"
 #include "core/guest/checkpoints.h"
 #include "core/guest/export.h"
+#include "core/guest/incidents.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/superseded.h"
@@ -776,6 +777,7 @@ Core *daemon_free(Core *c)
         ha_agent_end(c);
         c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
         follow_end(c);
+        incidents_end(c);
         publish_domains_end(c);
         publish_running_end(c);
         thin_end_watch(c);

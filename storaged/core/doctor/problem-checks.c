@@ -4,6 +4,8 @@
 
 #include "core/fencing/fence-status.h"
 #include "core/fencing/power.h"
+#include "core/guest/follow.h"
+#include "core/guest/incidents.h"
 #include "core/guest/libvirtd.h"
 #include "core/guest/resume.h"
 #include "core/guest/unsaved.h"
@@ -31,6 +33,8 @@ const ProblemCheck problem_checks[] = {
         { "paths", problems_of_luns },
         { "libvirt", problems_of_libvirtd },
         { "definitions", problems_of_unsaved },
+        { "guests", follow_report_conflicts },
+        { "guests", incidents_report },
         { "paused guests", problems_of_paused_guests },
         { "notifications", problems_of_targets },
         { 0 },

@@ -10,6 +10,7 @@
 #include "cluster/membership.h"
 #include "core/guest/agent.h"
 #include "core/guest/control.h"
+#include "core/guest/incidents.h"
 #include "core/guest/inventory.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
@@ -136,11 +137,10 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
                 r = tell_libvirt(j, a, "destroy", NULL, err);
                 if (r >= 0)
                         log_error("guest %s: its migration has failed, and it runs on node '%s' again: ended the copy "
-                                  "here%s",
-                                  id, source,
-                                  a->facts.is_running || a->facts.is_held
-                                          ? ". Both copies may have written to its disks: check its file systems"
-                                          : "");
+                                  "here",
+                                  id, source);
+                if (a->facts.is_running || a->facts.is_held)
+                        incidents_note_double_run(job_get_core(j), id, source);
                 a->facts.is_held &= r < 0;
                 break;
         case ARRIVAL_COMMIT:

@@ -13,6 +13,7 @@
 #include "core/config/config.h"
 #include "core/guest/agent.h"
 #include "core/guest/domain.h"
+#include "core/guest/incidents.h"
 #include "core/guest/places.h"
 #include "core/guest/publish-running.h"
 #include "core/guest/saved.h"
@@ -20,6 +21,7 @@
 #include "core/guest/volumes.h"
 #include "core/volume/lapse.h"
 #include "core/volume/managed.h"
+#include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -33,8 +35,9 @@ typedef struct Followed {
         pid_t pid;
         FsSeen seen;     /* its status file, when its leases were last right */
         FsSeen compared; /* the same, when it was last compared with the definition */
-        bool is_saved;   /* its definition then named the images in use */
+        SeenRun run;
         GuestVolumes volumes;
+        char *conflict; /* says which of its disks another node holds; or NULL */
 } Followed;
 
 typedef struct Follower {
@@ -46,6 +49,7 @@ typedef struct Follower {
 static void drop(Follower *all, size_t i)
 {
         free(all->guests.items[i].name);
+        free(all->guests.items[i].conflict);
         guest_volumes_deinit(&all->guests.items[i].volumes);
         VEC_REMOVE(&all->guests, i);
 }
@@ -166,6 +170,30 @@ int job_domain_may_take_leases(Job *j, const char *name, struct storaged_error *
         return read_status(j, name, &g, err) ?: may_take_leases(&g);
 }
 
+/* Describes a disk that the guest writes to although another node holds it, or returns NULL. The caller frees it. */
+static char *describe_conflict(Job *j, const char *name, const GuestVolumes *volumes)
+{
+        VEC_EACH (v, volumes) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                AUTO(freep) VolumeRecords *records = NULL;
+                char *text = NULL;
+
+                if (v->lease != NEED_LEASE_TAKE || job_read_records(j, v->volid, &records, &ignored) < 0 ||
+                    records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
+                        continue;
+                (void) str_printf(&text, "guest %s writes to volume '%s', which node '%s' holds", name, v->volid,
+                                  volume_get_holder(records));
+                return text;
+        }
+        return NULL;
+}
+
+static void set_conflict(Followed *f, char *text)
+{
+        free(f->conflict);
+        f->conflict = text;
+}
+
 static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -181,6 +209,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
                 if (v->lease == NEED_LEASE_TAKE && (saved_note_change(job_get_core(j), v->volid, g.uuid, &why)
                                                             ?: settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why)) < 0)
                         r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
+        set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
         VEC_EACH (v, &now)
                 if (r == 0 && v->lease == NEED_LEASE_TAKE && !tie_to_process(j, f, v->volid))
                         r = DUTY_E_AGAIN;
@@ -203,7 +232,7 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         pid_t pid = 0;
         int r;
 
-        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->is_saved, err) >= 0)
+        if (memcmp(&seen, &f->compared, sizeof(seen)) != 0 && job_unsaved_check(j, f->name, &f->run, err) >= 0)
                 f->compared = seen;
         if (memcmp(&seen, &f->seen, sizeof(seen)) == 0 || !membership_is_quorate(job_get_core(j)->members))
                 return 0;
@@ -259,8 +288,7 @@ static int update_guests(Core *c)
                         r = strlist_adds(&known, f->name);
                         continue;
                 }
-                if (f->is_saved)
-                        unsaved_forget(c, f->name);
+                unsaved_note_end(c, &f->run);
                 drop(all, i);
         }
         all->doubts_all &= r < 0;
@@ -310,6 +338,23 @@ const Duty follow_duty = {
         .retry_max_usec = 30 * USEC_PER_SEC,
         .failure = "can't take the leases of a running guest",
 };
+
+void follow_report_conflicts(Problems *list)
+{
+        if (!list->core->follower)
+                return;
+        VEC_EACH (f, &list->core->follower->guests) {
+                const Problem p = { "GUEST_WITHOUT_LEASE",
+                                    SEVERITY_ERROR,
+                                    .object = f->name,
+                                    .is_cached = true,
+                                    .remedy = "unplug the disk with `virsh detach-disk`, or deactivate it on that node",
+                                    .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
+
+                if (f->conflict)
+                        problem_add(list, &p, "%s", f->conflict);
+        }
+}
 
 /* --- guests without a hook */
 

@@ -3,11 +3,14 @@
 /* Leases follow what guests have open. */
 #include "core/guest/inventory.h"
 #include "core/job/duty.h"
+#include "core/problem/problem.h"
 
 /* For libvirt's guests: the hook covers their start and end, and this duty the time between. */
 extern const Duty follow_duty;
 
 void follow_end(Core *c);
+/* Reports the guests that have a disk which another node holds. libvirt asks nobody before a hot plug. */
+void follow_report_conflicts(Problems *list);
 /* Whoever changes the guest's leases holds this. Otherwise one could be taken just after the guest has ended. */
 int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err);
 

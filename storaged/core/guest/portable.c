@@ -11,6 +11,8 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "core/config/config.h"
+#include "core/guest/incidents.h"
+#include "core/guest/outdated.h"
 #include "core/guest/places.h"
 #include "core/guest/published-domain.h"
 #include "core/guest/switch.h"
@@ -56,7 +58,7 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_domain_read(j, name, &ret->domain, err);
+        int r = job_outdated_read_checked(j, name, &ret->domain, err);
 
         if (r >= 0)
                 r = job_guest_domain(j,
@@ -617,6 +619,20 @@ int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *e
         int r = job_ha_definition_read(j, id, &copy, err);
 
         return r < 0 || !copy ? r : record_store_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+}
+
+int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *copy = NULL, *agreed = NULL;
+        Core *c = job_get_core(j);
+        int r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r >= 0 && agreed)
+                r = job_ha_definition_read(j, id, &copy, err);
+        /* If the cluster's copy has other images by now, the new owner may well have found the right ones. */
+        if (r >= 0 && copy && domain_xml_has_switched(agreed, copy) == 0)
+                incidents_check_takeover(c, name, copy);
+        return r;
 }
 
 void definition_forget(const Core *c, const char *id)

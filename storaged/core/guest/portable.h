@@ -49,3 +49,5 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
 /* This node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);
+/* Before a former owner drops its definition: reports a switch of images that the cluster has never learned of. */
+int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err);

@@ -163,6 +163,21 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
         return is_proven ? 0 : node_check_gone(job_get_core(j), rec->guest->node, err);
 }
 
+/* A node publishes its list of disks before the definitions. If they differ, the node has died in between. */
+static int check_records_agree(const Recovery *rec, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (disk, &rec->portable.guest) {
+                const Need *listed = guest_find_slot(rec->guest, disk);
+
+                if (!need_is_drive(disk) || !need_is_unshared(disk) || !disk->path || !listed || !listed->path)
+                        continue;
+                if (!str_eq(disk->path, listed->path) && !(disk->volid && need_has_id(listed, disk->volid)))
+                        return error_set(err, -ENOTUNIQ, "its node has also published %s as disk %s", listed->path,
+                                         disk->slot);
+        }
+        return 0;
+}
+
 /* Fails if the guest may have left the recorded images before its node could publish that. */
 static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
 {
@@ -174,8 +189,10 @@ static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
                                     .is_vouched_for = rec->options.is_forced };
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf images = STRBUF_INIT;
-        int r = job_newest_check(j, &rec->portable.guest, &known, &why);
+        int r = check_records_agree(rec, &why);
 
+        if (r >= 0)
+                r = job_newest_check(j, &rec->portable.guest, &known, &why);
         if (r >= 0)
                 return 0;
         GUEST_EACH_NEED (disk, &rec->portable.guest)
@@ -243,7 +260,7 @@ static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
                         r = take_volume(j, rec, volume->volid, err);
         if (r < 0)
                 return r;
-        return job_superseded_note(j, rec->guest, err);
+        return job_superseded_note(j, rec->guest, rec->options.only_defines ? NULL : rec->portable.domain.xml, err);
 }
 
 static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)

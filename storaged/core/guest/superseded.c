@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/guest/definitions.h"
+#include "core/guest/incidents.h"
 #include "core/guest/portable.h"
 #include "core/job/record.h"
 #include "wire/json-build.h"
@@ -18,11 +19,11 @@ static const char *make_name(const char *uuid, const char *node, char ret[static
         return ret;
 }
 
-int job_superseded_note(Job *j, const Guest *g, struct storaged_error *err)
+int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged_error *err)
 {
-        AUTO_JSON *note =
-                json_with(TEXTS("node", g->node, "name", g->name, "uuid", g->uuid, "to", job_get_core(j)->node), "time",
-                          json_object_new_uint64(clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
+        AUTO_JSON *note = json_with(
+                TEXTS("node", g->node, "name", g->name, "uuid", g->uuid, "to", job_get_core(j)->node, "xml", xml),
+                "time", json_object_new_uint64(clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
         char name[NAME_SIZE];
 
         return note ? job_record_write(j, RECORD_SUPERSEDED, make_name(g->uuid, g->node, name), note, NULL, err)
@@ -85,6 +86,7 @@ static int undefine(Job *j, json_object *note, struct storaged_error *err)
         r = job_definition_set_aside(j, "recovered", name, err);
         if (r < 0 || !applies(job_get_core(j), note))
                 return r;
+        incidents_check_takeover(job_get_core(j), name, json_get_string(note, "xml"));
         log_info("guest %s was recovered on node %s: removing its old definition", name, json_get_string(note, "to"));
         return job_domain_do(j, name, DOMAIN_UNDEFINE, err);
 }

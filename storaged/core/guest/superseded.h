@@ -7,8 +7,8 @@
 #include "core/job/duty.h"
 #include "wire/guest.h"
 
-/* On the node that has taken the guest from g->node. */
-int job_superseded_note(Job *j, const Guest *g, struct storaged_error *err);
+/* On the node that has taken the guest from g->node, and starts it with `xml`; NULL: it does not start it. */
+int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged_error *err);
 /* -ESTALE if this node's definition is such a one. */
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
 /* Undefines them, and keeps a copy. */

@@ -6,7 +6,10 @@
 
 #include "base/log.h"
 #include "core/guest/domain.h"
+#include "core/guest/incidents.h"
+#include "core/guest/last-run.h"
 #include "core/guest/newest.h"
+#include "core/guest/outdated.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "wire/domain-xml.h"
@@ -80,7 +83,7 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
         AUTO(freep) char *stored = NULL, *reserve = NULL;
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *args = NULL;
-        int r = job_domain_read(j, name, &d, err);
+        int r = job_outdated_read_checked(j, name, &d, err);
 
         if (r < 0)
                 return r;
@@ -89,12 +92,16 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
                 return 0;
         if (str_printf(&reserve, "%s" RESERVE, job_get_core(j)->paths.lib) < 0 || !(args = TEXTS("reserve", reserve)))
                 return error_oom(err);
+        outdated_note_switch(job_get_core(j), &d, stored);
         r = job_domain_call(j, "domain-save", name, args, NULL, err);
         if (r < 0) {
                 note(job_get_core(j), name, "unsaved", domain_look(job_get_core(j), "etc", name).mtime_ns);
                 return r;
         }
         log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
+        r = job_outdated_read_checked(j, name, &d, err); /* drops the note */
+        if (r < 0)
+                return r;
         return job_aside(j, fill_reserve, NULL, err);
 }
 
@@ -120,23 +127,27 @@ static const Duty save_duty = {
 };
 
 /*
- * Notes on the disk that the guest runs. "commit" is the time of its definition's file when a block job last wrote to a
- * backing file. That file may then be newer than the disk, although the guest has not switched to it.
+ * Notes on the disk that the guest runs. While a block job writes to a backing file, that file may be newer than the
+ * disk, although the guest has not switched to it.
  */
-static void note_run(const Core *c, const char *name, const char *status)
+static void note_run(const Core *c, const char *name, const char *status, const SeenRun *seen)
 {
         const bool is_committing = strstr(status, "<blockjob ") && strstr(status, "commit'");
         const uint64_t commit_ns = is_committing ? domain_look(c, "etc", name).mtime_ns : 0;
-        AUTO_JSON *old = NULL, *record = json_object_new_object();
+        AUTO(last_run_deinit) LastRun last = { 0 };
 
-        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &old, NULL);
-        if (old && !json_get(old, "refused") && (!is_committing || json_get_uint(old, "commit", 0) == commit_ns))
+        last_run_load(c, seen->uuid, &last);
+        if (last.outdated.all.n > 0 && (seen->is_saved || last.revert > 0))
+                last_run_clear_images(&last);
+        else if (last.has_run && last.doubted_ns == 0 && (!is_committing || last.commit_ns == commit_ns))
                 return;
-        if (json_add_uint(record, "commit", commit_ns) >= 0) /* after a failure, the next status tries again */
-                (void) record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, NULL);
+        last.has_run = true;
+        last.doubted_ns = 0;
+        last.commit_ns = commit_ns;
+        (void) last_run_store(c, seen->uuid, &last, NULL); /* after a failure, the next status tries again */
 }
 
-int job_unsaved_check(Job *j, const char *name, bool *is_saved, struct storaged_error *err)
+int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
@@ -144,9 +155,10 @@ int job_unsaved_check(Job *j, const char *name, bool *is_saved, struct storaged_
 
         if (!status || domain_xml_read_pid(status) <= 0) /* libvirt also writes a status for a start that is refused */
                 return 0;
-        *is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
+        domain_xml_read_uuid(status, seen->uuid);
+        seen->is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
         if (stored)
-                note_run(c, name, status);
+                note_run(c, name, status, seen);
         if (duty_has(c, &save_duty, name))
                 return 0;
         if (!may_lag(c, name))
@@ -155,51 +167,35 @@ int job_unsaved_check(Job *j, const char *name, bool *is_saved, struct storaged_
         return !copy || duty_add(c, &save_duty, name, copy) == -ENOMEM ? error_oom(err) : 0;
 }
 
-void unsaved_forget(const Core *c, const char *name)
+void unsaved_note_end(const Core *c, const SeenRun *seen)
 {
-        AUTO_JSON *record = NULL;
+        AUTO(last_run_deinit) LastRun last = { 0 };
 
-        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &record, NULL);
-        if (!json_get(record, "refused")) /* a revert ends the guest just before it is refused */
-                (void) record_remove(&c->paths, RECORD_GUEST_RUN, name, NULL, NULL);
-}
-
-void unsaved_note_refusal(const Core *c, const char *name, uint64_t attempt)
-{
-        AUTO_JSON *record = json_object_new_object(), *old = NULL;
-        struct storaged_error why = STORAGED_ERROR_INIT;
-
-        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &old, NULL);
-        if (json_get(old, "attempt")) /* this may already be a start with the wrong definition */
+        if (!seen->is_saved)
                 return;
-        /* With the time 0, an overlay of any age counts. */
-        if (json_add_uint(record, "refused", 0) < 0 || json_add_uint(record, "attempt", attempt) < 0 ||
-            record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, &why) < 0)
-                log_warning("guest %s: check its disks before you start it, because a revert has failed: %s", name,
-                            why.text);
+        last_run_load(c, seen->uuid, &last);
+        last.has_run = false;
+        (void) last_run_store(c, seen->uuid, &last, NULL); /* otherwise the next start searches in vain */
 }
 
-int job_unsaved_check_start(Job *j, const char *name, const Guest *g, bool is_plain, uint64_t attempt,
-                            struct storaged_error *err)
+int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        const FsSeen file = domain_look(c, "etc", name);
-        AUTO_JSON *record = NULL;
+        AUTO(last_run_deinit) LastRun last = { 0 };
         uint64_t saved_ns;
         int r;
 
-        (void) record_load(&c->paths, RECORD_GUEST_RUN, name, &record, NULL);
-        if (file.inode == 0 || !record)
+        last_run_load(c, g->uuid ?: "", &last);
+        if (!last.has_run)
                 return 0;
-        if ((!is_plain && !json_get(record, "refused")) || json_get_uint(record, "attempt", 0) == attempt)
-                return 0;
-        saved_ns = json_get_uint(record, "refused", file.mtime_ns);
+        saved_ns = last.doubted_ns ?: domain_look(c, "etc", name).mtime_ns;
         /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
-        r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1,
-                                    json_get_uint(record, "commit", 0) != saved_ns, err);
+        r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
+        if (r != -ENOTUNIQ)
+                return r;
         /* An edit that corrects one disk must not end the check of the others. */
-        if (r == -ENOTUNIQ && json_add_uint(record, "refused", saved_ns) >= 0)
-                (void) record_store(&c->paths, RECORD_GUEST_RUN, name, record, FENCE_NONE, NULL);
+        last.doubted_ns = saved_ns;
+        (void) last_run_store(c, g->uuid, &last, NULL);
         return r;
 }
 
@@ -207,17 +203,14 @@ void problems_of_unsaved(Problems *list)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        if (list->use == PROBLEMS_EXAMINED)
+        if (list->use != PROBLEMS_SHOWN)
                 (void) domain_list_names(list->core, "etc", &names, NULL);
-        VEC_EACH (name, &names)
-                if (duty_has(list->core, &save_duty, *name) && is_noted(list->core, *name, "unsaved")) {
-                        problem_add(
-                                list,
-                                &(Problem) {
-                                        "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = "libvirt",
-                                        .remedy =
-                                                "make room in /etc/libvirt before you restart libvirtd or this node" },
-                                "libvirt has not saved that a guest has switched images: it would boot old data");
-                        return;
-                }
+        VEC_EACH (name, &names) {
+                const Problem p = { "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = *name,
+                                    .remedy = "make room in /etc/libvirt before you restart libvirtd or this node",
+                                    .alarm.name = GUEST_DATA_ALARM };
+
+                if (duty_has(list->core, &save_duty, *name) && is_noted(list->core, *name, "unsaved"))
+                        problem_add(list, &p, "guest %s has switched images, but libvirt has not saved that", *name);
+        }
 }

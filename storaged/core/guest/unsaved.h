@@ -6,25 +6,26 @@
  */
 #include "core/job/job.h"
 #include "core/problem/problem.h"
+#include "wire/domain-xml.h"
 #include "wire/guest.h"
 
+/* A running guest, as job_unsaved_check() last saw it. */
+typedef struct SeenRun {
+        char uuid[DOMAIN_UUID_SIZE];
+        bool is_saved; /* its definition's file named the images in use */
+} SeenRun;
+
 /*
- * Has libvirt save a running guest's definition, in the background, if its file lags. Sets *is_saved to whether the
- * file names the images in use, unless the guest has no process.
+ * Has libvirt save a running guest's definition, in the background, if its file lags. Updates *seen, unless the guest
+ * has no process.
  */
-int job_unsaved_check(Job *j, const char *name, bool *is_saved, struct storaged_error *err);
-/* The guest has ended, and its definition was saved. */
-void unsaved_forget(const Core *c, const char *name);
+int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err);
+/* Notes that the guest has ended. */
+void unsaved_note_end(const Core *c, const SeenRun *seen);
 /*
- * A start on other images than the stored ones was refused. After a revert, libvirt keeps the snapshot's definition all
- * the same, and the next start would write to the snapshot. `attempt` tells the hook's retries from that next start.
+ * For a start that is neither a revert nor a restore from a file. After an end that storaged has not seen, such as a
+ * power cut, it searches beside the disks. -ENOTUNIQ if the guest has left the images that it is about to open.
  */
-void unsaved_note_refusal(const Core *c, const char *name, uint64_t attempt);
-/*
- * After such a refusal, or an end such as a power cut: -ENOTUNIQ if the guest has left the images that it is about to
- * open. `is_plain`: the start is neither a revert nor a restore from a file.
- */
-int job_unsaved_check_start(Job *j, const char *name, const Guest *g, bool is_plain, uint64_t attempt,
-                            struct storaged_error *err);
+int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err);
 /* Reports those that can't be saved. */
 void problems_of_unsaved(Problems *list);

@@ -24,6 +24,7 @@ static const JsonField fields[] = {
         JSON_BOOL(HookEvent, was_booted, "booted"),
         JSON_BOOL(HookEvent, has_managed_save, "managed-save"),
         JSON_STRINGS(HookEvent, fingerprint, "fingerprint"),
+        JSON_STRING(HookEvent, stored_disks, "stored-disks"),
         { 0 },
 };
 
@@ -68,6 +69,12 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
         AUTO(saved_deinit) Saved s = { 0 };
         int r;
 
+        if (e->stored_disks) {
+                const StartAttempt start = hook_event_get_start(e);
+
+                outdated_note_refusal(c, &start, e->stored_disks);
+                return 0;
+        }
         if (str_eq(e->job, "migration out") && str_eq(e->phase, "confirm3"))
                 return note_departure(c, e, err);
         r = saved_load(c, e->uuid, &s, err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* An event of a libvirt guest, as its hook reports it, and the notes that it leaves on this node. */
+#include "core/guest/outdated.h"
 #include "core/guest/saved.h"
 #include "core/job/duty.h"
 
@@ -26,7 +27,14 @@ typedef struct HookEvent {
         bool was_booted; /* HOOK_STARTED: neither restored nor migrated */
         bool has_managed_save;
         StrList fingerprint; /* of that */
+        char *stored_disks;  /* HOOK_PREPARE that the hook itself has refused: the disks in the definition's file */
 } HookEvent;
+
+/* The result borrows from the event. */
+static inline StartAttempt hook_event_get_start(const HookEvent *e)
+{
+        return (StartAttempt) { e->name, e->uuid, e->xml ?: "", e->clock };
+}
 
 /* Whether the hook repeats the event after this error. */
 static inline bool hook_error_may_pass(int code)

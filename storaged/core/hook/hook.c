@@ -14,6 +14,7 @@
 #include "core/guest/checkpoints.h"
 #include "core/guest/domain.h"
 #include "core/guest/follow.h"
+#include "core/guest/outdated.h"
 #include "core/guest/places.h"
 #include "core/guest/unsaved.h"
 #include "core/guest/volumes.h"
@@ -362,12 +363,14 @@ static bool is_plain_start(const Hook *h)
 
 static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
+        const StartAttempt start = hook_event_get_start(&h->event);
         const Migration *m = &h->migration;
         int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_rivals_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
 
+        if (r >= 0 && is_plain_start(h))
+                r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, err);
         if (r >= 0 && !is_migrating(h))
-                r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, is_plain_start(h), h->event.clock,
-                                            err);
+                r = outdated_check_start(h->core, &start, err);
         if (r < 0)
                 return r;
         if (m->name && !traces_show_arrival(h->core, m))
@@ -514,7 +517,10 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         return r < 0 ? r : handlers[e->operation](j, h, err);
 }
 
-/* Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. */
+/*
+ * Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. libvirt shows a
+ * start's flags only once QEMU runs, so they can't be kept.
+ */
 static void queue_start(const Hook *h, struct storaged_error *refusal)
 {
         const struct storaged_error why = *refusal;
@@ -523,9 +529,19 @@ static void queue_start(const Hook *h, struct storaged_error *refusal)
             ha_agent_is_starting(h->core, h->event.name))
                 return;
         if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
-                (void) error_set(refusal, why.code,
-                                 "%.800s. The start is queued until there is quorum; `pvesm guest stop` cancels it",
-                                 why.text);
+                (void) error_set(
+                        refusal, why.code,
+                        "%.700s. The start is queued until there is quorum, and the guest will then run even if "
+                        "you asked for a paused start or a snapshot; `pvesm guest stop` cancels it",
+                        why.text);
+}
+
+static void note_refused_start(const Hook *h)
+{
+        AUTO(freep) char *stored = domain_read_file(h->core, "etc", h->event.name);
+        const StartAttempt start = hook_event_get_start(&h->event);
+
+        outdated_note_refusal(h->core, &start, stored);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -539,8 +555,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 ha_agent_note_refusal(h->core, h->event.name, r);
                 autostart_note_refusal(h->core, h->event.name, r);
                 queue_start(h, err);
-                if (may_be_revert(h))
-                        unsaved_note_refusal(h->core, h->event.name, h->event.clock);
+                if (h->event.operation == HOOK_PREPARE)
+                        note_refused_start(h);
         } else if (h->event.operation == HOOK_PREPARE) {
                 autostart_cancel(h->core, h->event.uuid);
         }

@@ -4,6 +4,7 @@
 #include "core/guest/domain.h"
 #include "core/guest/inventory.h"
 #include "core/guest/migration.h"
+#include "core/guest/outdated.h"
 #include "core/guest/volumes.h"
 #include "core/migration/local-disks.h"
 #include "core/migration/parts.h"
@@ -97,7 +98,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
 {
         AUTO(domain_deinit) Domain d = { 0 };
         char token[STREAM_TOKEN_SIZE];
-        int r = job_domain_read(j, g->name, &d, err);
+        int r = job_outdated_read_checked(j, g->name, &d, err);
 
         if (r < 0)
                 return r;

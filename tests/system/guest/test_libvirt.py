@@ -18,6 +18,7 @@ from hangfs import LinkFs
 from harness import IS_ASAN, children_of, main, run, wait_until
 from libvirtd import Libvirtd, has_libvirt
 from lockd import Lockd
+from monitoring import Inbox
 
 DOMAIN = """<domain type='qemu'>
   <name>web</name>
@@ -433,6 +434,77 @@ class Libvirt(ClusterTest):
         wait_until(lambda: not n1.quorate(), "the quorum is lost", 60)
         switch(".nightly", "snapshot-create-as", "web", "nightly", "--disk-only", "--no-metadata")
 
+    def test_a_copy_that_libvirt_could_not_save_holds_the_guest_back_after_a_restart(self):
+        n1, copy = self.n1, self.tmp + "/copy.img"
+        records, inside = n1.root + "/var/lib/storaged/guest-runs", ("nsenter", "-m", "-t", str(n1.d.pid))
+        os.makedirs(records)
+        run(*inside, "mount", "-t", "tmpfs", "-o", "size=64k", "none", records)
+        inbox, stored = Inbox(n1.d, self.tmp), self.start_defined()
+        n1.d.pvesm("monitor", "set", "--delay", "0")
+        self.assertIn("No space", run(*inside, "cp", "/dev/zero", records + "/filler", check=False).err)
+        stored.with_suffix(".xml.new").mkdir()
+        self.virsh(n1, "blockcopy", "web", "vda", copy, "--transient-job", "--pivot", check=False)
+        inbox.expect("guest-data:web@n1", "raised", n1.d)
+        self.virsh(n1, "destroy", "web")
+        self.libvirtds[n1].stop()
+        stored.with_suffix(".xml.new").rmdir()
+        self.libvirtds[n1].start()
+        self.assertIn(f"give the guest {copy}", n1.d.pvesm("guest", "migrate", "web", "n2", check=False).err)
+        self.virsh(n1, "domrename", "web", "shop")
+        self.assertIn(f"give the guest {copy}", self.virsh(n1, "start", "shop", "--paused", check=False).err)
+        self.virsh(n1, "domrename", "shop", "web")
+        self.virsh(n1, "define", self.variant(n1, "web", copy))
+        self.virsh(n1, "start", "web", "--paused")
+
+    def fail_to_revert(self, stored, snapshots_definition):
+        """Returns the error. libvirt is left with the snapshot's definition in memory, and with the later one in its file."""
+        if int(self.virsh(self.n1, "--version").out.split(".")[0]) >= 10:
+            return self.virsh(self.n1, "snapshot-revert", "web", "old", check=False).err
+        later = stored.read_text()  # this release can't revert to an external snapshot, so these are the steps of a newer one
+        self.virsh(self.n1, "define", snapshots_definition)
+        stored.write_text(later)
+        return self.virsh(self.n1, "start", "web", check=False).err
+
+    def test_a_refused_revert_leaves_no_outdated_definition(self):
+        n1, stored, overlay = self.n1, self.start_defined(), self.tmp + "/any-name"
+        base, top = shutil.copy(stored, self.tmp + "/base.xml"), self.tmp + "/top.xml"
+        self.virsh(n1, "snapshot-create-as", "web", "old", "--memspec", self.tmp + "/memory", "--diskspec", f"vda,file={overlay}")
+        shutil.copy(stored, top)
+        self.virsh(n1, "destroy", "web")
+
+        def wait_restored():
+            wait_until(lambda: overlay in self.virsh(n1, "domblklist", "web").out, "the definition is restored", 60, 0.2)
+            wait_until(lambda: not os.listdir(n1.root + "/var/lib/storaged/guest-runs"), "the note is gone")
+        self.n2.d.pvesm("activate", self.volid)
+        self.assertIn("active on node 'n2'", self.fail_to_revert(stored, base))
+        wait_restored()
+        self.n2.d.pvesm("deactivate", self.volid)
+
+        n1.d.stop()
+        self.assertIn("storaged can't be asked", self.fail_to_revert(stored, base))
+        self.assertNotIn(overlay, self.virsh(n1, "domblklist", "web").out)
+        n1.start()
+        wait_restored()
+
+        n1.d.stop()
+        self.fail_to_revert(stored, base)
+        self.virsh(n1, "desc", "web", "--config", "any change saves the wrong definition")
+        n1.start()
+        self.assertIn(f"give the guest {overlay}", self.virsh(n1, "start", "web", "--paused", check=False).err)
+        self.virsh(n1, "define", top)
+        self.virsh(n1, "start", "web", "--paused")
+
+    def test_plugging_in_the_disk_of_another_node_raises_an_alarm(self):
+        n1, held = self.n1, self.n2.d.alloc("pool", 101)
+        inbox = Inbox(n1.d, self.tmp)
+        self.n2.d.pvesm("activate", held)
+        self.start_defined()
+        self.virsh(n1, "attach-disk", "web", n1.d.path(held), "vdb", "--live")
+        self.assertIn(f"'{held}', which node 'n2' holds", inbox.expect("guest-data:web@n1", "raised", n1.d)["summary"])
+        self.assertEqual([row["code"] for row in n1.d.get("/nodes/n1/doctor")].count("GUEST_WITHOUT_LEASE"), 1)
+        self.n2.d.pvesm("deactivate", held)
+        inbox.expect("guest-data:web@n1", "ended", n1.d)
+
     def test_a_definition_that_was_edited_by_hand_is_not_overwritten(self):
         stored = self.start_defined()
         stored.write_text(stored.read_text().replace("disk-0", "disk-9"))
@@ -504,11 +576,13 @@ class Libvirt(ClusterTest):
     def test_one_copy_is_left_when_the_last_answer_is_lost(self):
         self.virsh(self.n1, "create", self.domain)
         self.hide_file_locks()
+        inbox = Inbox(self.n2.d, self.tmp)
         for options in ((), ("--suspend",)):
             self.migrate_and_lose_the_answer(*options)
             wait_until(lambda: not self.state(self.n2), "the target's copy is ended", 60, 0.1)
             self.wait_held(("n1", 1))
             self.assertIn("running", self.state(self.n1))
+        self.assertIn("has run on both 'n1' and 'n2'", inbox.expect("guest-data:web@n2", "raised", self.n2.d)["summary"])
 
     def test_the_target_is_paused_while_the_source_is_silent(self):
         self.virsh(self.n1, "create", self.domain)

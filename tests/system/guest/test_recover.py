@@ -52,6 +52,7 @@ class Recover(LibvirtCase):
         self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
         self.assertFalse(self.n1.runs("web"))
         self.assertEqual(published()["node"], "n2")
+        self.assertNotIn("last writes", self.n1.d.log)
 
     def test_the_last_definition_stays_if_the_recovery_was_undone(self):
         records = Path(self.n2.pve, "priv/storaged")
@@ -156,23 +157,26 @@ class WithoutFence(LibvirtCase):
         self.n2.d.pvesm("guest", "recover", "web", "--force", "--start", "0")
         self.assertEqual((bool(self.n2.runs("web")), json.loads(self.copy.read_text())["node"]), (False, "n2"))
 
-    def test_a_refused_revert_does_not_let_it_boot_the_base(self):
-        base, top = Path(self.tmp, "base.xml"), Path(self.tmp, "top.xml")
-        base.write_text(self.n1.virsh("dumpxml", "--inactive", "web").out)
-        self.n1.virsh("snapshot-create-as", "web", "old", "--memspec", f"{self.tmp}/memory", "--diskspec", "vda,snapshot=external")
-        top.write_text(self.n1.virsh("dumpxml", "--inactive", "web").out)
-        self.n1.virsh("destroy", "web")
-        Path(self.disk).with_suffix(".old").touch()
-        self.n2.d.pvesm("activate", self.volid)
-        if int(self.n1.virsh("--version").out.split(".")[0]) >= 10:
-            self.assertIn("active on node 'n2'", self.n1.virsh("snapshot-revert", "web", "old", check=False).err)
-        else:  # it can't revert to such a snapshot, so these are the steps of a newer libvirt
-            self.assertIn("active on node 'n2'", self.n1.virsh("create", base, check=False).err)
-            self.n1.virsh("define", base)
-        self.n2.d.pvesm("deactivate", self.volid)
-        self.assertIn(".old is newer than disk vda", self.n1.virsh("start", "web", check=False).err)
-        self.n1.virsh("define", top)
-        self.n1.virsh("start", "web")
+    def test_a_switch_that_was_only_half_published_is_refused(self):
+        before, image = self.copy.read_text(), f"{self.tmp}/elsewhere.raw"
+        self.n1.virsh("blockcopy", "web", "vda", image, "--transient-job", "--wait", "--pivot")
+        self.wait(lambda: image in self.copy.read_text(), "the switch is published")
+        self.cut_n1()
+        self.copy.write_text(before)  # as if n1 had died before its second write
+        self.assertIn(f"its node has also published {image} as disk vda", self.recover("--force").err)
+        self.assertFalse(self.n2.has("web"))
+
+    def test_the_returning_node_reports_a_copy_that_nobody_knew_of(self):
+        image = f"{self.tmp}/elsewhere.raw"
+        self.n1.wait_unlocked()
+        self.n1.d.stop()
+        self.n1.d.kill = lambda: None
+        self.n1.virsh("blockcopy", "web", "vda", image, "--transient-job", "--wait", "--pivot")
+        self.cut_n1()
+        self.n2.d.pvesm("guest", "recover", "web", "--force")
+        self.n1.power_on()
+        self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
+        self.assertIn(f"from node 'n1' without {image}", self.n1.d.pvesm("doctor", check=False).out)
 
     def test_a_start_without_quorum_is_queued(self):
         for vmid, name in (101, "cancelled"), (102, "db"):
@@ -182,7 +186,7 @@ class WithoutFence(LibvirtCase):
         self.n1.stop_network()
         self.n1.power_on()
         for name in "cancelled", "db", "web":
-            self.assertIn("The start is queued", self.n1.virsh("start", name, check=False).err)
+            self.assertRegex(self.n1.virsh("start", name, check=False).err, "The start is queued .* even if you asked for a paused start")
         self.n1.d.pvesm("guest", "stop", "cancelled")
         self.n1.start_network()
         self.wait(lambda: self.n1.d.log.count("started, because its start was queued") >= 2, "two guests have started")

@@ -627,6 +627,22 @@ class Libvirt(LibvirtCase):
         self.wait(lambda: "last writes" in self.ha("status").out or self.n2.runs("web") or self.n3.runs("web"), "HA has decided")
         self.assertIn(f"{copy} may have its last writes", self.ha("status").out)
 
+    def test_the_returning_node_reports_a_copy_that_nobody_knew_of(self):
+        self.add()
+        self.wait_notes_current(True)
+        self.wait_for_beats()
+        self.n1.wait_unlocked()
+        self.n1.stop_network()
+        self.n1.guard.kill()
+        copy = Path(self.tmp, "local.raw")
+        self.n1.virsh("blockcopy", "web", "vda", copy, "--transient-job", "--wait", "--pivot")
+        self.wait(lambda: self.resets, "n1 is reset")
+        self.wait(lambda: self.n2.runs("web") or self.n3.runs("web"), "it fails over")
+        self.n1.start_network()
+        self.n1.power_on()
+        self.wait(lambda: not self.n1.has("web"), "n1 has removed its old definition")
+        self.assertIn(f"from node 'n1' without {copy}", self.n1.d.pvesm("doctor", check=False).out)
+
     def test_a_disk_under_a_second_mount_is_not_taken_for_a_copy(self):
         self.add_storage("other")
         self.add_storage("again")

@@ -249,8 +249,12 @@ static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
 
 static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        int r = job_definition_set_aside(j, g->id, g->name, err) ?: job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+        int r = job_definition_check_takeover(j, g->id, g->name, err);
 
+        if (r >= 0)
+                r = job_definition_set_aside(j, g->id, g->name, err);
+        if (r >= 0)
+                r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
         if (r >= 0)
                 definition_forget(job_get_core(j), g->id);
         return r;
